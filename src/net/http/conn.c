@@ -109,8 +109,8 @@ static void end_streams(struct http_conn *c)
         http_stream_close(CONTAINER_OF(c->streams.next, struct http_stream, link), RC_CLOSED);
 }
 
-/* Close the connection that holds the most memory. Its streams are ended immediately, because the
- * socket closes late if the client does not read. */
+/* Close the connection that holds the most memory. End its streams right now to free that memory,
+ * because the socket can take long to close if the client does not read. */
 static void evict_heaviest(struct http_conns *all)
 {
     struct http_conn *heaviest = NULL;
@@ -132,7 +132,8 @@ static enum rc conn_feed(struct layer *l, struct slice in)
 {
     struct http_conn *c = conn_of(l);
     const struct http_budget *b = c->budget;
-    /* Eviction helps only if the connections hold much of the memory. */
+    /* If the memory budget is over three quarters used, close the connection that holds the most.
+     * That helps only if connections hold a large share, here over a quarter of the budget. */
     if (b && b->evicts && b->used > b->max / 4 * 3 && c->conns && c->conns->weight > b->max / 4)
         evict_heaviest(c->conns);
     return c->state != HTTP_CONN_OPEN ? RC_CLOSED : c->proto->feed(c, in);

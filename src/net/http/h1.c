@@ -348,7 +348,9 @@ void h1_consumed(struct http_stream *s, size_t n)
     if (!h->paused || !(h->state == H1_BODY || h->state == H1_SOCKET) ||
         s->unconsumed > window_of(h) / 2)
         return;
-    h->again = true; /* defer parsing to emit: the handler may be inside on_data */
+    /* Parse later, in the connection's emit callback, because this function may be called from
+     * within the handler's on_data. */
+    h->again = true;
     http_conn_wake(s->conn);
 }
 
@@ -405,8 +407,8 @@ struct h1 *h1_new(struct http_conn *c, const struct http_proto *proto)
 {
     struct h1 *h = mem_zalloc(sizeof(*h));
     h->conn = c;
-    /* On a server, sniff.c has already started the timer. A client's caller sets its own
-     * deadlines. */
+    /* Do not start the timeout for the first headers here. On a server, sniff.c has already started
+     * it. On a client, the caller sets its own deadlines. */
     h->head_timed = true;
     c->h1 = h;
     c->proto = proto;

@@ -105,7 +105,8 @@ static void append_last_chunk(struct http_stream *s, struct buf *out)
     buf_append_str(out, "\r\n");
 }
 
-/* Continue a chunk whose size was sent; the source has promised that many bytes. */
+/* Send more data of a chunk whose size line was already sent. If the body source stops before the
+ * announced size, fail. */
 static enum http_pull continue_chunk(struct h1 *h, struct buf *out)
 {
     size_t before = out->n;

@@ -60,7 +60,9 @@ unsigned http_stream_websocket(struct http_stream *s, struct slice protocol, uin
         !h1_has_token(&s->request, "sec-websocket-version", "13"))
         return 400;
     h1_move(h, H1_SOCKET);
-    h->close_after = false; /* from now on, only a shutdown or the body's end sets this */
+    /* The request's keep-alive setting no longer applies. From now on, only a shutdown or the end
+     * of the response body sets close_after. */
+    h->close_after = false;
     h->socket = mem_zalloc(sizeof(*h->socket));
     ws_reader_init(&h->socket->reader, message_max);
     buf_append_str(&h->out, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"
@@ -90,7 +92,8 @@ static void close_with(struct h1 *h, enum ws_code code)
         http_stream_close(s, RC_CLOSED);
 }
 
-/* If response data is ready, send it before closing. That data may end the WebSocket normally. */
+/* Close the WebSocket for a shutdown. If response data is ready, send it first. If the response
+ * ends with that data, the close code is "normal" instead of "going away". */
 void h1_socket_shutdown(struct h1 *h)
 {
     if (h->stream && h->stream->send != HTTP_SEND_BLOCKED)

@@ -78,8 +78,9 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
         h->head = h2_find(h, frame->hd.stream_id); /* trailers */
         return 0;
     }
-    /* nghttp2 accepts requests until the final GOAWAY is written, but that frame tells the client
-     * to retry them. Refuse such requests, so that they do not run twice. */
+    /* During a shutdown, nghttp2 still accepts new requests while the final GOAWAY is queued. That
+     * frame tells the client to retry those requests, so refuse them here, or they would run
+     * twice. */
     if (h->failed || h->closed_to_requests || http_conn_over_budget(h->conn)) {
         nghttp2_submit_rst_stream(session, 0, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
         return 0;
@@ -93,9 +94,10 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     return 0;
 }
 
-/* Reset the stream of a request that violates RFC 9113 8.1 to 8.3. The reset counts towards the
- * reset limit, because provoking resets is cheap for a peer (CVE-2025-8671) and the frames can pile
- * up in the send queue. Returns 0, or an nghttp2 error that closes the connection. */
+/* Reset the stream of a request that violates RFC 9113 8.1 to 8.3. This counts towards the rate
+ * limit on stream resets (h2_waste), because a peer can provoke resets cheaply (CVE-2025-8671), and
+ * the RST_STREAM frames can pile up in the send queue. Returns 0, or an nghttp2 error that closes
+ * the connection. */
 static int malformed(struct h2 *h, struct http_stream *s)
 {
     log_debug(h->conn->env->log, "http.malformed", "peer", BYTES(h->conn->peer.address), "stream",
@@ -244,11 +246,11 @@ static int on_data_recv(struct h2 *h, const nghttp2_frame *frame)
 static int on_rst_recv(struct h2 *h, const nghttp2_frame *frame)
 {
     struct http_stream *s = h2_find(h, frame->hd.stream_id);
-    if (!s) /* resetting a closed stream does not count towards the limit */
+    if (!s) /* the stream is already closed, so the rate limit on resets does not apply */
         return 0;
     s->peer_reset = true;
-    /* A reset does not count towards the limit if the stream is not new, or its response has
-     * started. */
+    /* The rate limit on resets counts only streams that are younger than HTTP_RESET_YOUNG_MS and
+     * whose response has not started. */
     bool young = h->alive.heard_ns - s->begun_ns < (uint64_t)HTTP_RESET_YOUNG_MS * NS_PER_MS;
     return s->answering || !young || h2_waste(h, s) ? 0 : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
@@ -306,12 +308,13 @@ static int on_data_chunk(nghttp2_session *session, uint8_t flags, int32_t id, co
         return 0;
     if (!s->dead && !h2_head_body(&s->head, n))
         rc = malformed(h, s);
-    http_stream_data(s, slice_of(p, n)); /* for a dead stream, this only reopens the window */
+    http_stream_data(s, slice_of(p, n)); /* if the stream was reset, this only reopens the window */
     return rc;
 }
 
 /* An invalid frame makes nghttp2 queue an RST_STREAM, even if the peer never reads (CVE-2025-8671).
- * Count that reset here; h2_on_frame_send counts resets with other causes. */
+ * Count it now towards the rate limit on resets. Resets with other causes are counted when they are
+ * sent, in h2_on_frame_send. */
 static int on_invalid_frame(nghttp2_session *session, const nghttp2_frame *frame, int error,
                             void *user)
 {
@@ -358,10 +361,10 @@ static void fail_for(struct h2 *h, int error)
     }
 }
 
-/* Return true if too many frames are queued for a peer that does not read. The limit allows for
- * acknowledgements (CVE-2019-9512, CVE-2019-9515) and a few frames per stream. It uses the peak
- * stream count since the queue was last empty, because the frames of canceled streams stay
- * queued. */
+/* Return true if too many frames are queued for a peer that does not read (CVE-2019-9512,
+ * CVE-2019-9515). The limit has room for PING and SETTINGS acknowledgements, plus four frames per
+ * stream. Canceled streams leave their frames in the queue, so the stream count used is the highest
+ * since the queue was last empty. */
 static bool queue_full(struct h2 *h)
 {
     size_t queued = nghttp2_session_get_outbound_queue_size(h->session);

@@ -1,4 +1,5 @@
-/* nghttp2's allocator. nghttp2 allocates five small blocks for each request, which are recycled. */
+/* The allocator that nghttp2 uses. nghttp2 allocates five small blocks for each request, so freed
+ * blocks are kept for reuse. */
 #include "core/base/recycle.h"
 #include "net/http/h2.h"
 

@@ -50,8 +50,8 @@ static void submit_trailers(struct h2 *h, struct http_stream *s)
     nghttp2_submit_trailer(h->session, s->id, nv, s->trailer_count);
 }
 
-/* If the source's next bytes are in a blob, use them as the frame's payload without copying.
- * Returns false if that is not possible. */
+/* If the next body bytes are in a reference-counted buffer (a blob), use them as the frame's
+ * payload without copying. Returns false if that is not possible. */
 static bool take_shared(struct h2 *h, struct http_stream *s, size_t max)
 {
     const struct http_source_ops *source = s->source ? s->source->ops : NULL;
@@ -167,8 +167,9 @@ int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void 
     struct http_stream *s = h2_find(h, frame->hd.stream_id);
     if (!s)
         return 0;
-    /* Count resets that the peer has provoked, which are as cheap for the peer as sending resets
-     * itself (CVE-2025-8671). Resets that the server initiates do not count. */
+    /* Count the resets that the peer has provoked towards the rate limit on resets. Provoking one
+     * is as cheap for the peer as sending one (CVE-2025-8671). Resets that the server initiates do
+     * not count. */
     if (rst && !s->dead && s->send != HTTP_SEND_DONE)
         (void)!h2_waste(h, s); /* this callback must not fail; h2_emit checks h->error */
     if (end) {
@@ -255,8 +256,9 @@ void h2_continue(struct http_stream *s)
                            ARRAY_LEN(continue_headers), NULL);
 }
 
-/* Except for a unary gRPC response, the headers wait for the next emit, so that a response without
- * a body needs only one frame. */
+/* Start or resume sending the response. A unary gRPC response is passed to nghttp2 at once. For
+ * other responses, the headers wait until the connection next writes. By then it may be known that
+ * there is no body, so that a single HEADERS frame is enough. */
 void h2_respond(struct http_stream *s)
 {
     struct h2 *h = s->conn->h2;

@@ -1,5 +1,5 @@
-/* Detects the HTTP version from a client's first bytes. This file acts as the connection's protocol
- * until the version is known. */
+/* Detects the HTTP version from a client's first bytes. Until the version is known, the callbacks
+ * in this file handle the connection in place of the HTTP/1 or HTTP/2 code. */
 #include "net/http/conn.h"
 
 /* The first line of the HTTP/2 client preface (RFC 9113 3.4). Any other input is treated as HTTP/1,
@@ -58,8 +58,9 @@ static void sniff_timeout(struct http_conn *c)
     http_conn_finish(c);
 }
 
-/* If the client has started a request, or the connection is draining, choose_protocol shuts down
- * later in the client's protocol. */
+/* Close the connection now only if the client has sent nothing and the connection is not draining.
+ * Otherwise wait until the HTTP version is known: choose_protocol then starts the shutdown of
+ * HTTP/1 or HTTP/2. */
 static void sniff_shutdown(struct http_conn *c)
 {
     if (c->sniffed_count == 0 && !c->draining)

@@ -6,7 +6,7 @@
 
 static void stream_charge(struct http_stream *s, size_t n)
 {
-    if (n == 0) /* avoid an atomic update of the budget */
+    if (n == 0) /* avoid a needless atomic update of the memory accounting */
         return;
     s->held += n;
     http_conn_charge(s->conn, n);
