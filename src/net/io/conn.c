@@ -45,8 +45,9 @@ static void update_interest(struct io_conn *c)
     /* While reading is paused, still detect the peer's hang-up, but only once. */
     if (c->state == CONN_OPEN && c->paused && !c->peer_ended && !c->in_ended)
         want |= UV_DISCONNECT;
-    /* After a half-close, poll for an otherwise unused event, so that a full disconnect is
-     * reported. */
+    /* After the peer's EOF there is nothing to read, but a complete disconnect must still be
+     * noticed. That is reported only while some event is polled, so poll for one that is otherwise
+     * unused. */
     if (c->state == CONN_OPEN && c->in_ended)
         want |= UV_PRIORITIZED;
     if (want == c->interest || !list_empty(&c->event.link))
@@ -74,13 +75,14 @@ static void below_pause(struct layer_below *b, bool paused)
 {
     struct io_conn *c = conn_of(b);
     c->paused = paused;
-    /* Pausing is lazy: the next event stops the polling, if the connection is still paused then. */
+    /* A pause does not stop the polling here. The next read event does that, if the connection is
+     * still paused by then. */
     if (!paused && c->layer && c->state == CONN_OPEN)
         update_interest(c);
 }
 
-/* Stop reading, and send the remaining output at the end of the loop iteration. Only the first
- * reason is kept. */
+/* Stop reading, and send the remaining output at the end of the loop iteration. `why` is the reason
+ * for closing; later calls do not change it. */
 static void conn_finish(struct io_conn *c, enum rc why)
 {
     if (c->state != CONN_OPEN)
@@ -145,8 +147,8 @@ static void on_timer(struct timer *t)
     }
     if (c->unsent.n == 0 || c->stall_ns == 0)
         return;
-    /* Sends only update progress_ns and do not restart the timer, so check the elapsed time
-     * here. */
+    /* The timer is not restarted when a send makes progress. So check how long ago the last
+     * progress was, and wait longer if that is less than the timeout. */
     uint64_t waited_ns = env_now_ns(&c->loop->env) - c->progress_ns;
     if (waited_ns < c->stall_ns) {
         set_timer(c, c->stall_ns - waited_ns);
@@ -169,7 +171,7 @@ static void conn_end(struct io_conn *c)
     conn_move(c, CONN_LINGERING);
     struct layer *layer = c->layer;
     c->layer = NULL;
-    list_remove(&c->in_dirty); /* emit may have requested another flush */
+    list_remove(&c->in_dirty); /* the layer may have queued another flush meanwhile */
     set_timer(c, (uint64_t)IO_LINGER_MS * NS_PER_MS);
     update_interest(c);
     layer->ops->close(layer, c->why);
@@ -207,7 +209,8 @@ static void wait_to_send(struct io_conn *c)
     update_interest(c);
 }
 
-/* Send the output of the layer's emit, and keep any unsent rest. */
+/* Send the bytes that the protocol layer has produced. Keep those that the socket does not accept
+ * in c->unsent. */
 static void send_out(struct io_conn *c, struct gather *out)
 {
     size_t sent = 0;
@@ -216,7 +219,7 @@ static void send_out(struct io_conn *c, struct gather *out)
         conn_break(c, rc);
         return;
     }
-    if (is_patient(c)) /* a download is active even if the peer sends nothing */
+    if (is_patient(c)) /* sending counts as activity, so a download does not look idle */
         conn_limit_mark_active(&c->silent);
     if (sent < gather_len(out)) {
         gather_rest(out, sent, &c->unsent);
@@ -324,7 +327,8 @@ static void on_readable(struct io_conn *c)
         enum rc rc = c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n));
         if (rc != RC_OK)
             conn_finish(c, rc);
-        /* Most pauses end within this loop iteration, so do not change the polled events yet. */
+        /* Stop reading for now. If the layer has just paused the connection, keep polling the
+         * socket anyway: most pauses end within the same loop iteration. */
         if ((size_t)n < IO_READ_MAX || c->reads_in_bulk || (c->paused && c->state == CONN_OPEN))
             return;
     }

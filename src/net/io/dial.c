@@ -26,9 +26,11 @@ struct io_dial {
     struct io_loop *loop;
     struct io_dial_options opt;
     struct conn_owner owner;
-    struct lookup *lookup;   /* the name lookup in progress, or NULL */
-    void *routed;            /* the route's attempt, or NULL */
-    struct io_route route;   /* a copy, because the loop may get another route meanwhile */
+    struct lookup *lookup; /* the name lookup in progress, or NULL */
+    void *routed;          /* the attempt in progress through `route`, or NULL */
+    /* The transport that replaces a direct TCP connection, such as an SSH tunnel. This is a copy,
+     * because the loop's route may be replaced during the dial. */
+    struct io_route route;
     struct io_sockaddr from; /* source address; len is 0 for any */
     struct target *targets;
     size_t count;
@@ -153,7 +155,8 @@ static bool begin(struct io_dial *d, struct target *t)
     unmap(&t->at);
     int errnum = check_target(d, &t->at);
     if (errnum) {
-        if (!d->errnum || d->errnum == EAFNOSUPPORT) /* keep the error of a real attempt */
+        /* do not overwrite the error of an earlier connect() */
+        if (!d->errnum || d->errnum == EAFNOSUPPORT)
             d->errnum = errnum;
         return false;
     }
@@ -171,9 +174,10 @@ static bool begin(struct io_dial *d, struct target *t)
     return t->conn;
 }
 
-/* Return true if the dial should be retried because a Unix socket's backlog is full. TCP waits in
- * that case, but a Unix socket fails with EAGAIN. Only dials without a write timeout retry. Those
- * are typically tunnels, whose clients could not distinguish the failure from a hang-up. */
+/* Return true if the dial should be retried because a Unix socket's backlog is full. A TCP connect
+ * waits in that case, but a Unix socket fails with EAGAIN. Only connections without a write timeout
+ * are retried. These typically serve a tunnel, whose client would see the failure only as a closed
+ * connection. */
 static bool is_queued(const struct io_dial *d)
 {
     return d->opt.path && d->errnum == EAGAIN && d->opt.stall_ms == IO_STALL_NEVER &&
@@ -237,7 +241,8 @@ static void on_connected(struct conn_owner *owner, struct io_conn *c, int errnum
 
 /* ---- Name resolution ---- */
 
-/* Return the first address from `at` onwards that has this family (if `same`) or another family. */
+/* Search the address list, starting at `at`. If `same` is true, return the first address of
+ * `family`. If it is false, return the first address of any other family. */
 static const struct addrinfo *of_family(const struct addrinfo *at, int family, bool same)
 {
     while (at && (at->ai_family == family) != same)

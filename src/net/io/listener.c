@@ -37,11 +37,14 @@ struct io_listener {
     struct conn_limit conn_limit;
     struct listen_socket sockets[IO_SOCKADDRS_MAX];
     size_t count;
-    size_t refs; /* reference count: one until closed, plus one per poll handle and connection */
+    /* reference count: one for the open listener, and one for each poll handle and connection */
+    size_t refs;
     uint16_t port;
     bool closed;
-    int reserve;              /* spare descriptor for shed(), or -1 */
-    struct share_event event; /* while this is queued in opt.share, the sockets are not polled */
+    int reserve; /* spare descriptor, given up to reject a connection when none are left; or -1 */
+    /* Queued when the listener has used up its time budget (opt.share) for this loop iteration. The
+     * sockets are not polled while it is queued. */
+    struct share_event event;
     struct timer pause_accepting; /* while this timer runs, no connections are accepted */
     struct log_window over_limit;
     struct log_window no_fds;
@@ -256,7 +259,7 @@ static void poll_sockets(struct io_listener *l, bool on)
 
 static int open_reserve(void)
 {
-    return eventfd(0, EFD_CLOEXEC); /* unlike /dev/null, an eventfd needs no file */
+    return eventfd(0, EFD_CLOEXEC); /* unlike opening /dev/null, this works without any file */
 }
 
 static void on_rested(struct timer *t)
@@ -274,8 +277,8 @@ static void pause_accepting(struct io_listener *l)
     env_after(&l->loop->env, &l->pause_accepting, (uint64_t)BACKOFF_MS * NS_PER_MS);
 }
 
-/* Close the oldest connection that has sent no data, from source s or from any source if s is NULL.
- * Returns false if there is none. */
+/* Close the oldest connection that has sent no data. Consider only connections from the client
+ * address `s`, or all connections if `s` is NULL. Returns false if there is none. */
 static bool make_room(struct io_listener *l, struct conn_limit_source *s)
 {
     struct conn_limit_silent *idlest =

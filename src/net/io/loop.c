@@ -17,8 +17,8 @@
 #include <signal.h>
 #include <stdlib.h>
 
-/* Disable block recycling under AddressSanitizer, which detects a use after free only in blocks
- * that were really freed. */
+/* Freed memory blocks are normally cached for reuse (core/base/recycle.h). Disable that under
+ * AddressSanitizer, which detects a use after free only in blocks that were really freed. */
 #ifdef __SANITIZE_ADDRESS__
 #    define RECYCLES false
 #elif defined(__has_feature)
@@ -110,7 +110,7 @@ static void set_alarm(struct io_loop *loop)
         return;
     }
     uint64_t now = env_now_ns(&loop->env);
-    /* Round up: waking too early would waste turns. */
+    /* Round up: waking before the timer is due would waste loop iterations. */
     uint64_t ms = next > now ? (next - now + NS_PER_MS - 1) / NS_PER_MS : 0;
     uv_timer_start(&loop->alarm, on_alarm, ms, 0);
 }
@@ -267,7 +267,8 @@ void io_loop_run(struct io_loop *loop)
     uv_run(&loop->uv, UV_RUN_DEFAULT);
     loop->stop_asked = false;
     turn_end(loop);
-    /* If turn_end called io_loop_stop again, clear libuv's stop flag with an empty run. */
+    /* If turn_end called io_loop_stop again, libuv's stop flag is set and would end the next run at
+     * once. This call of uv_run only clears the flag. */
     if (loop->stop_asked)
         uv_run(&loop->uv, UV_RUN_NOWAIT);
     recycle_use(outer);

@@ -19,8 +19,8 @@ struct io_share {
     struct io_loop *loop;
     struct list in_busy;
     size_t refs;
-    /* Events and flushes have separate budgets, so that data read in one loop iteration can be sent
-     * in the same iteration. */
+    /* Socket events and the sending of output have separate time budgets, so that data read in one
+     * loop iteration can still be sent in that iteration. */
     struct budget events, flushes;
 };
 
@@ -78,8 +78,9 @@ static bool has_room(const struct io_share *share, struct budget *b)
     return b->count < IO_SHARE_MIN || b->used_ns < IO_SHARE_US * 1000ull;
 }
 
-/* Run one item, and charge its time to the budget. The caller must hold a reference to the share,
- * because the item may close the share's last connection. */
+/* Run one item (a socket event or a flush), and charge its time to the budget. The caller must hold
+ * a reference to `share`, because the item may close the last connection that keeps `share`
+ * alive. */
 static void spend(const struct io_share *share, struct budget *b, struct list *item)
 {
     uint64_t begun_ns = env_now_ns(&share->loop->env);

@@ -52,7 +52,7 @@ static void cancel(void *attempt)
 
 static void drain(struct io_route *route)
 {
-    (void)route; /* nothing to do: the loop drains these ordinary sockets itself */
+    (void)route; /* nothing to do: these are ordinary sockets, which the loop shuts down itself */
 }
 
 static void release(struct io_route *route)

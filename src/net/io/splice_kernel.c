@@ -63,7 +63,8 @@ bool conn_splice(struct io_conn *c)
         return false;
     conn_limit_mark_active(&c->silent);
     conn_limit_mark_active(&c->twin->silent);
-    /* Ignore a send error here. The error occurs again when the unsent bytes are sent normally. */
+    /* Ignore a send error here. feed_rest passes the unsent bytes to the ordinary send path, which
+     * then gets the same error and handles it. */
     ssize_t sent = splice(c->pipe->fds[0], NULL, c->twin->fd, NULL, (size_t)n, SPLICE_F_NONBLOCK);
     feed_rest(c, (size_t)(sent > 0 ? n - sent : n));
     return true;

@@ -127,7 +127,8 @@ static void end_output(struct io_stdio *s)
     s->output = OUTPUT_CLOSED;
     fd_watch_free(s->out);
     s->out = NULL;
-    (void)shutdown(STDOUT_FILENO, SHUT_WR); /* stdin may keep the same socket open */
+    /* if stdin is the same socket, closing stdout alone sends no EOF */
+    (void)shutdown(STDOUT_FILENO, SHUT_WR);
     int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (null >= 0) {
         (void)dup2(null, STDOUT_FILENO);

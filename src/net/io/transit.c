@@ -24,6 +24,7 @@ struct transit io_conn_transit(const struct io_conn *c)
 
 void io_conn_acknowledge(const struct io_conn *c)
 {
-    const int once = 2; /* an even value: acknowledge now, then resume delayed ACKs */
+    /* With an even, nonzero value, Linux sends the pending ACK now and then delays ACKs again. */
+    const int once = 2;
     (void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &once, sizeof(once));
 }

@@ -4,8 +4,8 @@
 
 #include <malloc.h>
 
-/* Return free memory to the system. This blocks the event loop, so the pause until the next call is
- * proportional to the time taken. */
+/* Return free memory to the system. This blocks the event loop, so it is rate-limited: the next run
+ * must wait TRIM_PAUSE_FACTOR times as long as this one took. */
 static void give_back(struct trim *t)
 {
     uint64_t begun_ns = env_now_ns(t->env);
@@ -32,7 +32,7 @@ static void poll_quiet(struct timer *timer)
 {
     struct trim *t = CONTAINER_OF(timer, struct trim, poll_quiet);
     bool quiet = *t->reads - t->reads_seen < TRIM_READS;
-    recycle_flush(); /* drop cached blocks whose sizes the current load may not need */
+    recycle_flush(); /* empty the cache of freed blocks; their sizes may no longer be needed */
     if (quiet && t->busy)
         give_back(t);
     t->busy = !quiet;

@@ -33,9 +33,9 @@ struct queue_state {
     unsigned unfinished; /* jobs that wait for a thread or are running */
     bool draining;
     bool stopping;
-    /* Finished jobs whose `done` callback has not run yet; used only by the loop thread. The list
-     * is a field, not a local variable, so that a `done` callback that drains the queue keeps the
-     * jobs in order. */
+    /* Finished jobs whose `done` callback has not run yet; used only by the loop thread. A callback
+     * may call drain(), which must run these older callbacks first. That is why the list is not a
+     * local variable. */
     struct queue ready;
     pthread_t *threads;
     unsigned thread_count;
@@ -91,8 +91,9 @@ static void run_one(struct queue_state *l, struct job *job)
     pthread_mutex_lock(&l->mu);
     l->running--;
     l->unfinished--;
-    /* Notify the loop only for the first uncollected job. A draining loop is woken through
-     * `finished` instead. */
+    /* Notify the event loop only if the list of finished jobs was empty; otherwise it has been
+     * notified already. If the loop thread is waiting in drain(), wake it through the condition
+     * variable instead. */
     bool first = l->done.head == NULL;
     queue_push(&l->done, job);
     if (l->draining)
