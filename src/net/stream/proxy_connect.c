@@ -23,7 +23,8 @@ struct proxy_connect {
     struct proxy_connect_callbacks callbacks;
     struct proxy_connect_url proxy; /* SOCKS5 only */
     struct address to;              /* SOCKS5 only */
-    /* Parses the next response; returns RC_AGAIN if it is incomplete. NULL after the last one. */
+    /* Parses the proxy's next response, and returns RC_AGAIN if that is incomplete. The pointer is
+     * NULL once no more responses are expected. */
     enum rc (*expect)(struct proxy_connect *e, struct rd *r);
     struct layer *above;
     struct buf in;
@@ -91,8 +92,8 @@ static enum rc http_response(struct proxy_connect *e, struct rd *r)
     return RC_OK;
 }
 
-/* Like http_response, for proxy_connect_new_https. Reads the whole header before checking the
- * status. */
+/* Parse the proxy's response to a CONNECT request made by proxy_connect_new_https. Unlike
+ * http_response, read the whole header before checking the status. */
 static enum rc https_response(struct proxy_connect *e, struct rd *r)
 {
     const char *head = (const char *)r->in.p;

@@ -5,8 +5,11 @@
 
 #include <stdlib.h>
 
-#define BURST_NS (100ull * NS_PER_MS) /* allowed burst: the data of 100 ms at the limited rate */
-#define BULK     (16u << 10) /* from this size on, reserve the whole buffer to avoid copying later */
+/* A burst may exceed a bandwidth limit by the amount of data that the limit allows in this time. */
+#define BURST_NS (100ull * NS_PER_MS)
+/* When at least this many bytes are queued at once, allocate the queue at its full size, to avoid
+ * copying it as it grows. */
+#define BULK (16u << 10)
 
 struct end {
     struct layer layer; /* layer.below is NULL until the end is attached, and after it is closed */
@@ -17,9 +20,9 @@ struct end {
     uint64_t fed;
     struct timer rate_timer; /* runs while a bandwidth limit pauses this end */
     bool paused;
-    bool ended; /* nothing more will be fed */
+    bool ended; /* no more input will arrive from this end */
     bool closed;
-    bool sending;         /* the stream may still hold bytes of the last emit */
+    bool sending;         /* the last output passed to the stream may not have been sent yet */
     bool half_close_sent; /* the other end's EOF was forwarded to this stream */
 };
 
@@ -59,8 +62,10 @@ static void update_stream(struct end *e)
     if (pause != e->paused)
         below->pause(below, pause);
     e->paused = pause;
-    /* Keep reading until everything is sent, because the peer may write before it reads. A
-     * half-closed stream calls emit again when it has sent the last bytes. */
+    /* After the other end has closed, close this stream only when all its output has been sent.
+     * Closing stops the reading, and a peer that writes before it reads would then block. Until
+     * then, only half-close: the stream calls end_emit again after sending its last bytes, which
+     * repeats this check. */
     if (s->cut || (e->other->closed && waiting(e) == 0 && !e->sending))
         below->finish(below);
     else if (e->other->ended && !e->half_close_sent)
@@ -150,7 +155,8 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
     return RC_OK;
 }
 
-/* An end that was attached late also needs an emit call to apply earlier events. */
+/* Return true if end_emit has work to do. Besides queued data, that can be an EOF to forward or a
+ * bandwidth pause to apply, if either arose before this end was attached to its stream. */
 static bool end_pending(const struct layer *l)
 {
     const struct end *e = (const void *)l;
@@ -197,7 +203,8 @@ struct splice *splice_new(const struct splice_options *opt)
                                   .splice = s,
                                   .other = &s->ends[1 - i],
                                   .rate_timer.fire = on_rate_timer};
-        charge(&s->ends[i], 0); /* start paused if other splices have used up the shared limit */
+        /* start paused if other connections have used up a shared bandwidth limit */
+        charge(&s->ends[i], 0);
     }
     return s;
 }
