@@ -30,8 +30,8 @@ static bool is_known(const char *name)
     return false;
 }
 
-/* Go's servers also prefer this suite. It is secure, and a handshake with SHA-256 is about 10%
- * faster than with SHA-384. */
+/* Make TLS_AES_128_GCM_SHA256 the preferred TLS 1.3 suite, as Go's servers do. It is secure, and a
+ * handshake with SHA-256 is about 10% faster than with SHA-384. */
 void ciphers_order(SSL_CTX *ctx)
 {
     AUTO(buf_fini) struct buf list = {0};

@@ -35,7 +35,9 @@ static struct tls_expiry last_of(X509_STORE *store)
     return last;
 }
 
-/* A published list supersedes the file's older list, which then need not be renewed. */
+/* Return the latest expiry among the CRLs from the CRL file and those received at run time
+ * (published.h). A newer CRL received at run time supersedes the one in the file, so the file need
+ * not be renewed. */
 static struct tls_expiry last_crl(const struct tls *t)
 {
     struct tls_expiry last = last_of(t->credentials->revoked);

@@ -66,8 +66,8 @@ enum rc files_bad(const char *file, struct err *err)
                    file, tls_reason());
 }
 
-/* Add the CA's name to the certificate request. A client with several certificates uses these names
- * to choose one. */
+/* Add the CA's name to the CertificateRequest message. A client with several certificates uses
+ * these names to choose one. */
 static void announce_ca(SSL_CTX *ctx, X509 *ca)
 {
     const STACK_OF(X509_NAME) *names = SSL_CTX_get_client_CA_list(ctx);

@@ -114,7 +114,9 @@ static void on_state(const SSL *ssl, int where, int value)
     (void)value;
     if (where & SSL_CB_LOOP && (state == TLS_ST_SR_KEY_UPDATE || state == TLS_ST_CR_KEY_UPDATE) &&
         ++t->key_updates > TLS_KEY_UPDATES_MAX)
-        t->in.n = 0; /* drop the input, or OpenSSL would process all key updates in one call */
+        /* Too many KeyUpdate messages. Drop the remaining input, or OpenSSL would process all of
+         * them before it returns. */
+        t->in.n = 0;
 }
 
 static enum rc ready(struct tls_layer *t)
@@ -352,10 +354,11 @@ static void on_worker(struct job *job)
         take_step(t);
 }
 
-/* Return true if this input may make OpenSSL use the private key: to sign in reply to the
- * ClientHello, which may arrive in pieces, or to decrypt an RSA key exchange. Other steps cost less
- * than a switch to a worker. An alert or non-TLS input must be handled immediately, because the
- * sender may disconnect before a worker gets to it. */
+/* Return true if this input may make OpenSSL use the private key, which is slow enough to move to a
+ * worker thread. The key signs the reply to the ClientHello (which may arrive in pieces), and
+ * decrypts an RSA key exchange. All other steps cost less than the switch to a worker. Alerts and
+ * non-TLS input also stay on this thread, because their sender may disconnect before a worker gets
+ * to them. */
 static bool takes_key(const SSL *ssl, struct slice in)
 {
     uint8_t none;
@@ -381,7 +384,9 @@ static void hand_over(struct tls_layer *t, struct slice in)
 static enum rc layer_feed(struct layer *l, struct slice in)
 {
     struct tls_layer *t = tls_layer_of(l);
-    if (t->on_worker) { /* keep reading, to notice if the client disconnects */
+    /* A worker thread is running a handshake step. Buffer the input instead of pausing, so that a
+     * disconnect of the client is still noticed. */
+    if (t->on_worker) {
         buf_append_slice(&t->early, in);
         if (t->early.n > TLS_EARLY_MAX)
             t->layer.below->pause(t->layer.below, true);
@@ -451,9 +456,10 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
         rc = run_handshake(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
     }
     if (t->above && t->out.n < max) {
-        secret_buf_reserve(plain, 2 * max); /* emit may exceed max by one frame */
-        /* A rejected peer gets no more data. Otherwise a busy watch would keep the connection
-         * open. */
+        /* the layer above may exceed max by one of its frames */
+        secret_buf_reserve(plain, 2 * max);
+        /* Send no more data to a peer whose certificate is no longer accepted. Otherwise a steady
+         * stream of output, such as watch events, would keep the connection open. */
         if (!t->verdict.cause)
             rc = t->above->ops->emit(t->above, plain, max - t->out.n);
         if (plain->n == 0 && t->ending && !t->out_over)

@@ -36,8 +36,9 @@ static bool suits(SSL *ssl, const struct pair *p)
     return (found & CERT_PKEY_SIGN) && (found & CERT_PKEY_EE_PARAM) && has_suite(ssl, p->key);
 }
 
-/* Score a certificate; higher is better. Matching the host counts more than being valid now,
- * because an "expired" error tells the user what to fix. */
+/* Score a certificate; higher is better. An expired certificate for the right host ranks above a
+ * valid one for another host, because the client's "expired" error then tells the user what to
+ * fix. */
 static unsigned fitness(X509 *x, const char *host)
 {
     bool valid = X509_cmp_current_time(X509_get0_notBefore(x)) < 0 &&
@@ -93,8 +94,9 @@ void pairs_fini(struct pairs *p)
     p->n = 0;
 }
 
-/* If the previous credentials hold an equal key, return that copy instead of `key`. Open
- * connections keep the old copy alive, and the locked memory for keys is small. */
+/* After a reload, reuse the previously loaded key object if it equals `key`; otherwise return
+ * `key`. Open connections keep the previous object alive, so a duplicate would waste the small area
+ * of locked memory that holds private keys. */
 static EVP_PKEY *find_key(const struct credentials *before, EVP_PKEY *key)
 {
     for (size_t i = 0; before && i < before->pairs.n; i++)
@@ -160,7 +162,8 @@ enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err)
         free(cert);
         free(key);
     }
-    /* Install in reverse order, so that the first certificate of each key type wins. */
+    /* OpenSSL keeps only the last certificate installed for each key type. Install in reverse
+     * order, so that it keeps the first one configured. */
     for (size_t i = all->n; rc == RC_OK && i-- > 0;) {
         const struct pair *p = &all->v[i];
         if (SSL_CTX_use_cert_and_key(to->ctx, p->cert, p->key, p->chain, 1) != 1)

@@ -130,9 +130,10 @@ static bool has_serial(X509_CRL *crl, const ASN1_INTEGER *serial)
     return X509_CRL_get0_by_serial(crl, &entry, serial) == 1;
 }
 
-/* Return true if crl revokes a key that no other list revokes. Such a list is kept regardless of
- * its CRL number, because an outdated copy of the CA may sign a list with any number, and a key
- * revocation must never be lost. */
+/* Return true if `crl` revokes a public key (core/crypto/key_serial.h) that no other CRL in `lists`
+ * revokes. Such a CRL is kept whatever its CRL number. An outdated copy of the CA directory can
+ * sign a CRL with a higher number that lacks the revocation, and a revoked key must never become
+ * valid again. */
 static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
 {
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
@@ -152,7 +153,7 @@ static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
 }
 
 struct merge {
-    struct published *set; /* a copy, to which the accepted lists are applied */
+    struct published *set; /* a copy of the CRLs in use, to which the accepted CRLs are added */
     bool changed;
     struct pem_file cas;
     struct pem_file configured;
@@ -246,7 +247,9 @@ bool crl_revokes(X509_CRL *crl, X509 *x)
     X509_REVOKED *entry;
     struct key_serial key;
     key_serial_of(x, &key);
-    /* A key stays revoked under the next CA of a rotation, but one CA cannot revoke another. */
+    /* A CRL can revoke a public key, through a special serial number derived from the key. Such an
+     * entry applies whichever CA issued the certificate, so the key stays revoked after a CA
+     * rotation. Self-issued certificates are exempt, so that one CA cannot revoke another. */
     if (!(X509_get_extension_flags(x) & EXFLAG_SI) &&
         has_serial(crl, &(ASN1_INTEGER){.length = sizeof(key),
                                         .type = V_ASN1_INTEGER,

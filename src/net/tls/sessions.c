@@ -1,8 +1,10 @@
 /* TLS session resumption. The client's ticket holds the session, encrypted with keys that are
- * replaced at each reload. OpenSSL stores only the client's own certificate in the ticket, but
- * revocation and expiry apply to the whole chain. The server therefore keeps each distinct list of
- * issuers, and stores the list's index in the ticket. Parsing the issuers at each resumption would
- * cost as much as resumption saves. */
+ * replaced at each reload.
+ *
+ * On resumption, the client's whole chain must be checked for revocation and expiry, but OpenSSL
+ * stores only the leaf certificate in the ticket. The server therefore keeps a table of the issuer
+ * chains that it has seen, and stores the table index in the ticket. The issuers themselves are not
+ * put in the ticket, because parsing them would cost as much time as resumption saves. */
 #include "core/base/must.h"
 #include "net/tls/inner.h"
 
@@ -99,6 +101,6 @@ void sessions_install(struct credentials *l)
     l->issuers.lock = CRYPTO_THREAD_lock_new();
     must(l->issuers.lock); /* fails only if out of memory */
     SSL_CTX_set_session_cache_mode(l->ctx, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_num_tickets(l->ctx, 1); /* a ticket costs as much as a small request */
+    SSL_CTX_set_num_tickets(l->ctx, 1); /* each ticket costs as much CPU time as a small request */
     SSL_CTX_set_session_ticket_cb(l->ctx, on_new_ticket, on_ticket, NULL);
 }

@@ -85,7 +85,7 @@ static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct 
                                                 : NULL;
     if (rc == RC_OK && allowed && SSL_CTX_set_cipher_list(ctx, allowed) != 1) {
         min = TLS_VERSION_13; /* none of the allowed suites is a TLS 1.2 suite */
-        ERR_clear_error();    /* do not report this error for a later failure */
+        ERR_clear_error();    /* or the error would be reported as the cause of a later failure */
     }
     buf_fini(&list);
     SSL_CTX_set_min_proto_version(ctx, numbers[min]);
@@ -155,7 +155,8 @@ struct tls_reading tls_reading_begin(struct tls *t, bool forced)
 void tls_reading_run(struct tls_reading *r)
 {
     struct tls *t = r->tls;
-    /* Take the stamp before reading, so that a change during the read causes another reload. */
+    /* files_stamp hashes the metadata of the TLS files. Compute it before reading them, so that a
+     * change during the read causes another reload. */
     r->stamp = files_stamp(t);
     r->tried = r->forced || r->stamp != t->stamp;
     if (!r->tried)

@@ -21,7 +21,7 @@
  * loop. */
 #define TLS_FALSE_PATHS_MAX 8u
 
-/* One path, and the settings that it is checked against. */
+/* One certificate path from the peer to a CA, and the settings that it is checked against. */
 struct candidate {
     const struct tls_options *opt;
     const struct credentials *credentials;
@@ -86,8 +86,8 @@ static struct finding check_ca_not_rejected(const struct candidate *c)
 
 static struct finding check_dates(const struct candidate *c)
 {
-    /* RFC 8446 6.2: the alert "certificate expired" also covers a client certificate that is not
-     * yet valid. */
+    /* A server reports a client certificate that is not yet valid as expired, because the alert
+     * "certificate expired" covers both cases (RFC 8446 6.2). */
     int early = c->opt->server ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID;
     for (int i = 0; i < sk_X509_num(c->path) && !c->opt->ignore_dates; i++) {
         const X509 *x = sk_X509_value(c->path, i);
@@ -212,7 +212,8 @@ static void record(struct verdict *v, const struct candidate *c, struct finding 
 struct attempt {
     struct candidate candidate;
     struct verdict *verdict;
-    size_t best; /* progress through the checks of the path in `verdict`; 0 if there is none yet */
+    /* how far the best path so far got in the list of checks; 0 if no path was tried */
+    size_t best;
     unsigned false_paths;
 };
 
@@ -288,8 +289,9 @@ void verify_install(SSL_CTX *ctx, const struct tls_options *opt)
     SSL_CTX_set_cert_verify_callback(ctx, on_certificate, NULL);
 }
 
-/* A ticket is accepted only with the settings that issued it, so only the time and the published
- * revocation lists can have changed. */
+/* Verify the certificate chain of a resumed session. A reload of the TLS files invalidates all
+ * session tickets, so the settings are the same as in the full handshake. Only the time and the
+ * CRLs received at run time can have changed. */
 bool verify_resumed(struct handshake *s, STACK_OF(X509) *path)
 {
     const struct candidate c = {s->opt, s->credentials, NULL, path};
@@ -331,7 +333,8 @@ bool verify_again(const struct tls *t, const SSL *ssl, struct verdict *v)
         v->generation = t->credentials->generation;
         return true;
     }
-    /* There may be another path, for example to a CA that was renewed with the same key. */
+    /* The path that was verified earlier is no longer valid. Search for another one, for example to
+     * a CA that was renewed with the same key. */
     struct verdict before = *v;
     *v = (struct verdict){0};
     verify(c, leaf_of(&c), SSL_session_reused(ssl) ? before.path : SSL_get_peer_cert_chain(ssl), v);
