@@ -138,8 +138,8 @@ static enum rc apply(struct ca_dir *a, const struct event *e, struct err *err)
         ca->alone = is_trusted_alone(e);
         ca->retired = e->kind == EVENT_RETIRE;
         ca->retired_s = ca->retired ? e->at_s : 0;
-        /* When a CA starts to sign, its CRL must also list the revocations of the other CAs of its
-         * role. */
+        /* The current signing CA also lists the revocations of the other CAs of its role (clients
+         * or members) in its CRL. So a CA that starts to sign needs a new CRL. */
         ca->crl_outdated = e->kind == EVENT_CA;
         return RC_OK;
     }

@@ -19,7 +19,8 @@ struct pending_ca {
     struct pki_key *key;
     struct buf pem; /* the CA's certificate and its issuers; for an SSH CA, the public key */
     int64_t until_s;
-    const char *trust; /* "self" omits the CA's issuers from ca.pem; NULL includes them */
+    /* "self": ca.pem gets only this CA's certificate. NULL: ca.pem also gets the CA's issuers. */
+    const char *trust;
 };
 
 /* ---- Generating a new CA ---- */
@@ -110,8 +111,8 @@ static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_
     pki_list_fini(&t.excluded);
     names_limits(&like->chain, &t.permitted, &t.excluded);
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(new->name));
-    /* The path length constraint is 1 for the members' CA, because it signs one intermediate CA for
-     * each member. Otherwise it is 0. */
+    /* The CA for members signs one intermediate CA for each member, so its path length constraint
+     * is 1. For the other CA it is 0. */
     t.path_len = new->role == CA_ROLE_MEMBERS;
     t.serial_n = 0;
     t.life.from_s = now_s - CA_BACKDATE_S;
@@ -182,8 +183,9 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
 /* ---- Setting up the CA directory ---- */
 
 /* Accept only a directory that is missing, is empty or is already a CA directory. Another process
- * may be creating the CA at the same time. That process creates the file `record` first, so test
- * for that file after listing the directory. */
+ * may be creating the CA at the same time, and its first file is `record`. So list the directory
+ * first and test for `record` afterwards; that process's files are then not mistaken for unrelated
+ * ones. */
 static enum rc check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
@@ -335,7 +337,8 @@ static enum rc set_trust(struct ca_dir *a, const struct create_options *opt, str
                       .ca = ca->id,
                       .until_s = ca->until_s,
                       .trust = *opt->trust_issuers ? "chain" : "self"};
-    /* The event requires a new CRL, and the CA's key is needed to sign that CRL. */
+    /* Recording this event marks the CA's CRL as outdated. Unlock the CA's key first, because it is
+     * needed to sign the new CRL. */
     enum rc rc = ca_unlock(a, opt->passphrase, err);
     return rc == RC_OK ? ca_log_event(a, &e, err) : rc;
 }
@@ -357,8 +360,9 @@ static enum rc add_members(struct ca_dir *a, const char *passphrase, struct err 
                        : rc;
 }
 
-/* Write the derived files, including the first CRLs. If the CA keys cannot be unlocked, skip the
- * CRLs: the next command that unlocks the keys will generate them. */
+/* Write the files that are generated from the CA's record file, including the first CRLs. If the CA
+ * keys cannot be unlocked, skip the CRLs: the next command that unlocks the keys will generate
+ * them. */
 static enum rc write_initial_files(struct ca_dir *a, const char *passphrase, struct err *err)
 {
     bool listed = true;

@@ -51,9 +51,9 @@ static void remove_partial_files_below(const struct ca_dir *a, const char *name)
     }
 }
 
-/* A new private key is saved at CA_NEXT_KEY_PATH before its certificate is recorded. If that key
- * matches certificate i, install it as key.pem. A key that does not match was left by an
- * interrupted command and has no certificate. */
+/* A new private key is saved in key.next before its certificate is recorded. If that key matches
+ * the certificate `i`, install it as key.pem. Otherwise the command that saved the key was
+ * interrupted, and the key has no certificate. */
 static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, struct err *err)
 {
     AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
@@ -72,8 +72,9 @@ static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, str
     return rc;
 }
 
-/* Return the trusted CA at position `turn`, or NULL if that position is to be skipped. The signing
- * CA is at position 0, because some programs read only the first entry of a file. */
+/* Iterate over the trusted CAs of a role, with `turn` from 0 to a->cas_n. Returns NULL for a turn
+ * that the caller must skip. The signing CA comes first, because some programs read only the first
+ * certificate of a file. */
 static const struct ca *nth_trusted_ca(const struct ca_dir *a, enum ca_role role, size_t turn)
 {
     const struct ca *signer = ca_signer(a, role);
@@ -118,17 +119,18 @@ enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *ou
     return rc;
 }
 
-/* The contents of the published trust files: the CA certificates and CRLs of each role, and
- * servers.pem. The roles have separate files because a member's issuer can sign for any user name,
- * so servers must never trust the members' CA for client authentication. */
+/* The contents of the public files: the CA certificates and CRLs of each role (clients or members),
+ * and servers.pem. The roles have separate files, because servers must never trust the members' CA
+ * for client authentication. Each member holds an intermediate CA under it, and could sign a
+ * certificate for any user name. */
 struct trusted {
     struct buf of[CA_ROLE_COUNT];
     struct buf revoked[CA_ROLE_COUNT];
     struct buf servers;
 };
 
-/* Write the additional files that a member needs into the directory that holds the member's
- * issuer. */
+/* Write the extra files that a cluster member needs into issued/NAME/: members.pem, its server
+ * certificate and the CRLs. */
 static enum rc write_member_files(const struct ca_dir *a, const struct issued *i,
                                   const struct trusted *trusted, struct err *err)
 {
@@ -232,11 +234,14 @@ enum rc ca_update_files(const struct ca_dir *a, struct err *err)
     AUTO(mem_free_at) char *rotation = ca_path(a, "rotation");
     struct trusted trusted = {0};
     enum rc rc = RC_OK;
-    /* Stop if the directory was moved, because another CA may be under recovery at the old path. */
+    /* Stop if the CA directory has been moved since it was opened. The old path may now hold
+     * another CA that is being recovered, whose files must not be overwritten. */
     if (access(a->record.path, F_OK) != 0 ||
         (a->record.fd >= 0 && chain_log_was_renamed(a->record.fd, a->record.path)))
         return err_set(err, RC_NOT_FOUND, "%s was moved or replaced while it was in use", a->dir);
-    if (access(rotation, F_OK) != 0) /* a rotation saves its state without the record's lock */
+    /* Skip the top directory during a CA rotation. The rotation writes its state file there without
+     * taking the lock, so a *.part file may still be in use. */
+    if (access(rotation, F_OK) != 0)
         remove_partial_files(a->dir);
     remove_partial_files(ssh);
     remove_partial_files_below(a, "ca");
@@ -279,8 +284,9 @@ enum rc ca_read_issued_key(const struct ca_dir *a, const char *name, struct buf 
     enum rc rc = atomic_file_read(path, pem, &why);
     if (rc != RC_OK)
         return err_set(err, rc, "cannot export without the private key: %s", why.text);
-    /* An interrupted renewal leaves the old key beside the new certificate, until the next command
-     * that writes. An encrypted key cannot be checked. */
+    /* Check that the key matches the certificate. After an interrupted renewal, key.pem still holds
+     * the old key until the next command that writes to the directory. An encrypted key cannot be
+     * checked. */
     if (pki_key_read(buf_slice(pem), NULL, &key, NULL) == RC_OK && !issued_has_key(i, key))
         rc = err_set(err, RC_INVALID,
                      "%s: the key does not match the certificate; run: moat pki renew %s --new-key",

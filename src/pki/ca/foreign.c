@@ -44,8 +44,9 @@ bool foreign_has_name(const struct ca_dir *a, const char *name)
     return false;
 }
 
-/* An attacker with the CA's key could have forged a note. Therefore, ignore notes that refer to a
- * certificate known in this directory, or to a revoked-key entry. */
+/* Certificates issued by another copy of the CA directory are listed here in notes (foreign.h). An
+ * attacker with the CA's key could have forged a note. So ignore a note whose serial number belongs
+ * to a certificate known in this directory, or has the special form that revokes a public key. */
 bool foreign_find_unrevoked(const struct ca_dir *a, const char *name, struct issued *out)
 {
     for (const struct ca_key *k = next_key(a, NULL); k; k = next_key(a, k)) {

@@ -36,9 +36,9 @@ static enum rc check_host(const struct pki_item *host, struct err *err)
                    text_quote(slice_str(text), quoted), names_host_hint(text));
 }
 
-/* Check that the hosts of a member's issuer can be expressed as name constraints. If a certificate
- * has no DNS name, verifiers also apply the constraints to a common name that looks like a host
- * name. */
+/* Check that a member's hosts can be written as name constraints in the member's intermediate CA.
+ * Also reject a member name that looks like a host name if no host is a DNS name. Verifiers would
+ * then apply the constraints to the common name. */
 static enum rc check_member(const char *name, const struct pki_list *hosts, struct err *err)
 {
     if (strchr(name, '.') && names_is_domain(name) && !pki_list_find(hosts, PKI_DNS))
@@ -91,7 +91,8 @@ static enum rc follow_profile(const char *name, const struct rules_profile *prof
         profile->usages | (profile->issuer ? TO(PKI_CERT_SIGN) : TO(PKI_DIGITAL_SIGNATURE));
     if (!profile->nameless)
         pki_list_add(&out->subject, PKI_COMMON_NAME, slice_str(name));
-    /* The issuer's subject must differ from the subject of the certificates that it signs. */
+    /* A member's intermediate CA needs a subject that differs from that of the certificates it
+     * signs, so add an organization. */
     if (profile->issuer)
         pki_list_add(&out->subject, PKI_ORGANIZATION, SLICE_LIT("issuer of a member"));
     add_hosts(profile, hosts, out);
@@ -108,8 +109,9 @@ static enum rc read_hosts(const struct issue_request *r, struct pki_list *out, s
     return rc;
 }
 
-/* A permitted domain includes its subdomains (RFC 5280 4.2.1.10). An excluded name with a leading
- * dot matches only the subdomains, in OpenSSL and in Go. */
+/* Limit a member's intermediate CA to its exact host names. A permitted domain also permits its
+ * subdomains (RFC 5280 4.2.1.10), so exclude ".domain". In OpenSSL and in Go, the leading dot
+ * matches only the subdomains. */
 static void exclude_subdomains(struct pki_template *issuer)
 {
     for (size_t i = 0; i < issuer->permitted.n; i++) {
@@ -147,9 +149,9 @@ static enum rc set_life(const struct ca_dir *a, const struct rules_profile *prof
     return RC_OK;
 }
 
-/* Make a new issuer's notBefore later than the previous issuer's, because a member switches only to
- * a later issuer (pki/trust/issuer.h). Backdating leaves room for this even if both are issued in
- * the same second. */
+/* A member accepts a renewed intermediate CA only if its notBefore is later than that of the
+ * previous one (pki/trust/issuer.h). If necessary, set notBefore to one second after the previous
+ * value. It still is not in the future, because certificates are backdated. */
 static void start_after_previous(const struct ca_dir *a, const char *name, struct pki_template *t)
 {
     AUTO(pki_template_fini) struct pki_template old = {0};
@@ -243,8 +245,8 @@ static enum rc sign_or_explain(const struct ca_dir *a, const struct ca *by,
     return rc == RC_OK ? RC_OK : err_set(err, rc, "%s", why.text);
 }
 
-/* Before creating a member's issuer, sign a trial certificate for the member's hosts, to check that
- * the CA's name constraints permit them. */
+/* Before creating a member's intermediate CA, sign a trial certificate for the member's hosts, to
+ * check that the parent CA's name constraints permit them. */
 static enum rc try_issuer(const struct ca_dir *a, const char *name,
                           const struct rules_profile *profile, const struct pki_list *hosts,
                           const struct pki_key *key, struct err *err)
@@ -430,7 +432,7 @@ enum rc ca_issue_for_key(struct ca_dir *a, const struct issue_request *r, const 
 /* ---- Renewing ---- */
 
 /* Parse the old certificate and extract its hosts. Set *exact if the certificate is a member's
- * issuer whose name constraints exclude subdomains. */
+ * intermediate CA whose name constraints exclude subdomains. */
 static enum rc read_old(const struct issued *is, struct pki_cert **cert, struct pki_list *hosts,
                         bool *exact, struct err *err)
 {

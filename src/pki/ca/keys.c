@@ -54,8 +54,9 @@ bool ca_key_is_entry(const struct issued *i)
     return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
 }
 
-/* A note is written as an EVENT_CA line that repeats the current signing CA, because earlier
- * releases reject unknown kinds of line. */
+/* Add a note to the record file: a line with extra facts, such as the machine that a key belongs
+ * to. Earlier releases reject unknown kinds of line, so the note is written as an EVENT_CA line
+ * that only restates the current signing CA. */
 enum rc ca_key_note(struct ca_dir *a, struct event note, struct err *err)
 {
     const struct ca *signer = ca_signer(a, CA_ROLE_TLS);
@@ -85,9 +86,9 @@ static void apply_issue(struct ca_dir *a, struct issued *i)
         return;
     hash_der(buf_slice(&der), hash);
     struct ca_key *k = i->key = find_or_add(a, hash);
-    /* Earlier releases wrote no note for a certificate adopted from another copy of the CA. Such a
-     * certificate is recognized by its notBefore, which does not match the time of its line in the
-     * record file. */
+    /* Detect a certificate that was merged ("adopted") from another copy of the CA directory by an
+     * earlier release, which did not mark it. A certificate issued here has a notBefore of exactly
+     * CA_BACKDATE_S before the time of its line in the record file. */
     if (!k->name && !k->note.key)
         k->note.adopted = from_s != i->at_s - CA_BACKDATE_S;
     k->first = k->name ? k->first : i->order;
@@ -104,9 +105,9 @@ static void apply_revoke(struct ca_dir *a, struct issued *i)
     char hash[CA_KEY_HASH_LEN + 1];
     if (i->key && i->key->newest == i->order) {
         i->key->end = a->issued.n;
-        /* Treat a client's key as revoked once its newest certificate is, because earlier releases
-         * did not revoke the key itself. A member's keys are exempt, because the member may use
-         * them to retry a join. */
+        /* Treat a client's key as revoked once its newest certificate is revoked, because earlier
+         * releases did not revoke the key itself. The keys of a member's intermediate CA and of its
+         * admin user are exempt, because the member may use them again to retry a join. */
         i->key->revoked |= !i->key->is_issuer &&
                            !slice_has_suffix(slice_str(i->name), SLICE_LIT(MACHINE_ADMIN_SUFFIX));
     }

@@ -15,7 +15,8 @@ struct part { /* one key of a machine */
     const struct issued *newest;
 };
 
-/* Return the oldest key of a user that was in use at the same time as the issuer. */
+/* Return the oldest client key of `user` that was in use at the same time as `issuer`, the key of a
+ * member's intermediate CA. Returns NULL if there is none. */
 static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca_key *issuer,
                                          const char *user)
 {
@@ -28,10 +29,13 @@ static const struct ca_key *find_partner(const struct ca_dir *a, const struct ca
     return NULL;
 }
 
-/* Return the hash of the client key of the machine that has this issuer, or else the issuer's own
- * hash. The record file names no owner if the issuer was adopted, issued manually, or issued by an
- * earlier release. In that case, look for the member's admin user, which for the first member is
- * root. */
+/* A machine is identified by the hash of its client key. Return that hash for the machine that
+ * holds `issuer`, the key of a member's intermediate CA. If no such machine is found, return the
+ * hash of `issuer` itself.
+ *
+ * The record file does not name the machine if the intermediate CA was merged from another copy of
+ * the CA directory, issued manually, or issued by an earlier release. In that case, use the key of
+ * the member's admin user: NAME-admin, or root for the first member. */
 static const char *find_owner(const struct ca_dir *a, const struct ca_key *issuer)
 {
     if (issuer->note.owner)

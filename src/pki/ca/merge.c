@@ -34,7 +34,7 @@ static const struct ca *find_issuer(const struct ca_dir *a, const struct pki_cer
     return NULL;
 }
 
-/* Return true if the certificate belongs to `name` and is a member's issuer or a client
+/* Return true if the certificate belongs to `name` and is a member's intermediate CA or a client
  * certificate. This excludes the CAs' own certificates, which would also verify, and server
  * certificates, which are not renewed automatically. */
 static bool is_published_kind(const struct pki_template *t, struct slice name)
@@ -44,8 +44,12 @@ static bool is_published_kind(const struct pki_template *t, struct slice name)
            (t->ca ? t->permitted.n > 0 && t->path_len == 0 : t->names.n == 0);
 }
 
-/* Mark the key as adopted if it is new, or is an issuer's, whose new certificate may cover other
- * hosts. Returns false if the certificate would change a machine's name or role. */
+/* Decide whether to merge a certificate from another copy of the CA directory. Returns false if,
+ * for example, it would give a key in use a different name or role.
+ *
+ * The key is marked as adopted (taken from another copy, see keys.h) if it is not in use here. The
+ * key of a member's intermediate CA is always marked, because its new certificate may cover other
+ * hosts. */
 static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert *cert,
                       const struct ca *by)
 {
@@ -60,10 +64,11 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     bool used = ca_key_is_in_use(known);
     if (used && (!slice_is(name, known->name) || known->is_issuer != is_issuer))
         return false;
-    /* an expired certificate would stop the key's renewals */
+    /* Reject an expired certificate: as the key's newest one, it would stop the key's renewals. */
     if (used && pki_cert_not_after_s(cert) <= m->ca->now_s)
         return false;
-    /* Otherwise, an attacker with the old CA's key could keep this key certified by the old CA. */
+    /* Reject a certificate from a CA that a rotation is replacing. Otherwise an attacker with that
+     * CA's private key could keep this machine on the old CA. */
     if (used && rotation_is_old(m->ca, by))
         return false;
     struct event note = known ? known->note : (struct event){0};
@@ -170,8 +175,9 @@ static void merge_list(struct merge *m, const struct ca *signer, struct slice pe
                                       .serial = is ? is->serial : serial,
                                       .until_s = is ? is->until_s : 0});
     }
-    /* Record a CRL number above the other copy's. The directory's CRL file then has a lower number
-     * than the record file, so the CRL is generated again. */
+    /* This directory's next CRL must have a higher number than the other copy's CRL, so record a
+     * higher number now. The CRL file on disk then no longer matches the record file, which causes
+     * it to be generated again. */
     if (crl.number >= signer->crl_number && !suffices(m->ca, signer, &crl))
         record(m, &(struct event){.kind = EVENT_CRL,
                                   .ca = signer->id,
@@ -198,8 +204,9 @@ static void merge_foreign(struct merge *m, struct event note)
     merge_note(m, note);
 }
 
-/* Merge one line of the other copy's record file. An attacker with the CA's key could have forged
- * the line, so X.509 certificates are only marked as adopted (keys.h) or listed in a note
+/* Merge one line of the record file of another copy of the CA directory. An attacker with the CA's
+ * key could have forged the line, so X.509 certificates are not fully trusted. They are either
+ * marked as taken from another copy (keys.h), or only listed so that they can be revoked
  * (foreign.h). */
 static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
 {
@@ -257,8 +264,8 @@ bool merge_record(struct merge *m, struct slice other, const char *except)
     return complete;
 }
 
-/* Process the CAs oldest first, because a newer CA's CRL repeats the serial numbers that the older
- * CA has revoked. */
+/* Process the CAs oldest first. A newer CA's CRL repeats the serial numbers that an older CA has
+ * revoked, and each revocation should be recorded for the CA that made it. */
 void merge_crl(struct merge *m, enum ca_role role, struct slice pem)
 {
     const struct slice last_line = SLICE_LIT("-----END X509 CRL-----\n");

@@ -22,9 +22,10 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
                       .serial = i->serial,
                       .until_s = i->until_s};
     const struct ca *by = ca_issuer_of(a, i);
-    /* If the CA's key is lost, no CRL can list the serial number. That is acceptable only if the
-     * certificate's key is tracked, which another CA can revoke, or if the certificate is in an
-     * invitation token, which grants nothing once its CA is lost. */
+    /* If the issuing CA's private key is lost, no CRL can list this serial number, so fail. There
+     * are two exceptions. If the certificate's public key is on record (i->key), another CA can
+     * revoke that key instead. And a certificate in an invitation token grants nothing once its CA
+     * is lost. */
     if (by->last_crl && !by->retired && !i->key &&
         !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0))
         return err_set(err, RC_NOT_FOUND,
@@ -34,8 +35,8 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
     return ca_log_event(a, &e, err);
 }
 
-/* Convert a serial number to the record's form. Plain digits are decimal only if `decimal` is set.
- */
+/* Convert a serial number to the form used in the CA's record file. Digits without a prefix are
+ * read as decimal if `decimal` is set, and otherwise as hexadecimal. */
 static bool read_serial(const char *text, bool decimal, char out[EVENT_SERIAL_LEN + 1])
 {
     struct pki_serial serial;
@@ -90,8 +91,8 @@ enum rc ca_revoke(struct ca_dir *a, const char *name, size_t *count, struct err 
     if (!ca_can_revoke(a, name))
         return err_set(err, RC_NOT_FOUND,
                        "no certificate was issued for %s: `moat pki list` shows all names", name);
-    /* Revoking can insert entries, but that only moves the others to higher indexes, so none is
-     * skipped. */
+    /* Revoking can insert entries into this list during the loop. That only moves the other entries
+     * to higher indexes, so none is skipped. */
     for (size_t k = 0; k < a->issued.n && rc == RC_OK; k++) {
         const struct issued *i = &a->issued.v[k];
         if (!i->name || strcmp(i->name, name) != 0)
@@ -142,8 +143,9 @@ const struct issued *ca_find_serial(const struct ca_dir *a, const char *serial)
     return NULL;
 }
 
-/* Only the first CA can be imported. The record does not mark an import, but a CA that was created
- * here is valid from exactly CA_BACKDATE_S before its entry. */
+/* Return true if an imported CA is still trusted. Only the first CA can be imported. The record
+ * file does not mark an import, so compare times: a CA created here has a notBefore of exactly
+ * CA_BACKDATE_S before the time at which it was added. */
 static bool trusts_imported_ca(const struct ca_dir *a)
 {
     const struct ca *first = &a->cas[0];
@@ -213,8 +215,8 @@ bool ca_must_list(const struct ca_dir *a, const struct issued *i)
 }
 
 /* Collect the entries for one CA's CRL. The current signing CA also lists the revocations of the
- * other CAs of its role, because etcd reads only one CRL and compares only serial numbers. Revoked
- * keys stay listed even after their CA is retired. */
+ * other CAs of its role (clients or members), because etcd reads only one CRL and compares only
+ * serial numbers. Entries that revoke a public key stay listed even after their CA is retired. */
 static void collect(const struct ca_dir *a, const struct ca *ca, struct buf *out)
 {
     for (size_t i = 0; i < a->issued.n; i++) {

@@ -6,7 +6,8 @@
 
 #include <stdlib.h>
 
-#define NAME_BYTES 56 /* a common name has at most 64 bytes; the rest is for the number */
+/* A common name has at most 64 bytes. This leaves room to append a number, as in "moat CA 2". */
+#define NAME_BYTES 56
 
 static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const struct ca *ca)
 {

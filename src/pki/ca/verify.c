@@ -79,8 +79,8 @@ static void check_issued(const struct ca_dir *a, const struct issued *i, struct 
 
 /* ---- Checking the other files ---- */
 
-/* Check a private key file. With may_group, group access is allowed, because an operator may share
- * a certificate's key on purpose. Access for all users is always a fault. */
+/* Check a private key file. If `may_group` is set, the file's group may have access, because an
+ * operator may share a certificate's key on purpose. Access for all users is always a fault. */
 static void check_key(const char *path, const struct pki_key *public, bool may_group,
                       const char *remedy, struct pki_list *faults)
 {
