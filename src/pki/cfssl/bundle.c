@@ -166,7 +166,8 @@ static enum rc find_path(struct cfssl *c, const struct bundler *by, enum flavor 
     if (rc != RC_OK)
         return rc;
     enum pki_path_result result = pki_path_find(&search, leaf, &why);
-    /* As in cfssl, the CAs in the certificate's own file are used only if they are needed. */
+    /* As in cfssl, use the CA certificates that follow the leaf in its file only if no path is
+     * found without them. */
     if (result == PKI_PATH_NO_ISSUER && b->given->n > 1) {
         search.intermediates[1] = b->given;
         why = (struct err){0};

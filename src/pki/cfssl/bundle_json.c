@@ -10,7 +10,7 @@
 #define SOON_S        (30 * 86400L)
 #define ED25519_BYTES 32 /* cfssl reports this size in bytes, and all others in bits */
 
-/* Bits of "status"."code". */
+/* Bits of the field status.code in the JSON output. */
 enum { STATUS_EXPIRING = 1, STATUS_NOT_UBIQUITOUS = 2 };
 
 /* These warnings use cfssl's exact wording, because scripts match them. */

@@ -206,7 +206,7 @@ int cfssl_main(const char *name, int argc, char **argv)
             return cli_fail(1, "%s has no command %s: %s", name, argv[0], left_out[i][1]);
     if (!cli_open(&cli, argc, argv, &status))
         return cli_close(&cli, status);
-    /* the command is the first field of its row */
+    /* cli.command points to the first field of a struct row, so the cast is valid. */
     const struct row *row = (const void *)cli.command;
     struct cfssl c = {.cli = &cli, .flags = &cli.flags, .now_s = time(NULL)};
     int64_t level = flag_int(c.flags, "loglevel");

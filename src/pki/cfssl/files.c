@@ -70,8 +70,9 @@ static enum rc write_output(struct cfssl *c, const char *base, const struct outp
     return rc;
 }
 
-/* `cfssl bundle` prints the chain as a string. A server that was asked to sign and bundle answers
- * with an object, from which cfssljson writes the chain with its root, and the root alone. */
+/* Write the "bundle" field, which has two forms. From `cfssl bundle` it is a string, which goes to
+ * the -bundle.pem file. From a server that was asked to sign and bundle, it is an object with the
+ * chain and the root. Both then go to -bundle.pem, and the root also goes to -root.pem. */
 static enum rc put_bundle(struct cfssl *c, const struct doc *t, const char *base,
                           const struct node *result, struct atomic_file_set *out)
 {

@@ -183,7 +183,8 @@ static void warn_ignored(const struct cfssl *c, const char *flag, const char *fi
             flag, field);
 }
 
-/* -hostname also replaces a subjectAltName among the request's raw extensions. */
+/* Replace the request's hosts with those of -hostname, if it is given. Also remove any
+ * subjectAltName that the request supplies as a raw extension. */
 static void apply_hostname(struct cfssl *c, struct pki_template *asked)
 {
     if (!cfssl_flag(c, "hostname"))
@@ -291,8 +292,8 @@ enum rc cfssl_gencsr(struct cfssl *c)
     if (!key)
         return cfssl_fail(c, CFSSL_PLAIN,
                           "private key file is required through '-key', please check with usage");
-    /* The key is printed as it was read: cfssljson may write it over its file, which must keep its
-     * format and its passphrase. */
+    /* Print the key exactly as it was read. cfssljson may overwrite the original key file with this
+     * output, and the file must keep its format and its passphrase. */
     enum rc rc = sign_read_source(c, key, CFSSL_PLAIN, &m.key_pem);
     if (rc == RC_OK)
         rc = sign_parse_key(c, key, buf_slice(&m.key_pem), &m.key);

@@ -21,8 +21,8 @@ struct kept {
 struct handlers {
     const struct cfssl *c;
     const struct signer *signer;
-    /* For each profile, auth_key and prev_auth_key. If auth_key is empty, clients cannot use the
-     * profile. */
+    /* The HMAC keys of each profile: [0] is auth_key and [1] is prev_auth_key. If auth_key is
+     * empty, clients cannot use the profile. */
     struct secret (*keys)[2];
     struct kept *kept;
     size_t kept_n;

@@ -248,8 +248,8 @@ static enum digits digits_of(struct slice word)
     return word.n < 64 ? kind : DIGITS_OTHER;
 }
 
-/* Return a bit set in which bit N is set if the text has a line of N hexadecimal digits that
- * includes a letter and has no prefix. */
+/* Return the lengths of the lines that are clearly hexadecimal, as a bit set: bit N stands for a
+ * line of N digits. Such a line has at least one letter and no prefix. */
 static uint64_t hex_lengths(struct slice text)
 {
     uint64_t lengths = 0;
@@ -260,8 +260,10 @@ static uint64_t hex_lengths(struct slice text)
     return lengths;
 }
 
-/* Parse a serial number. Returns NULL on success, or an error text. A number that could be decimal
- * or hexadecimal is rejected, because a wrong guess would leave a certificate unrevoked. */
+/* Parse a serial number. Returns NULL on success, or an error text. `hex` is the result of
+ * hex_lengths for the file. A number of only decimal digits is rejected if a hexadecimal line has
+ * the same length: it could be in either base, and a wrong guess would leave a certificate
+ * unrevoked. */
 static const char *read_serial(struct slice word, uint64_t hex, struct pki_serial *out)
 {
     enum digits kind = digits_of(word);

@@ -42,7 +42,8 @@ static const struct {
     {"netscape sgc", PKI_NETSCAPE_SGC},
 };
 
-/* Unsupported cfssl settings. They are rejected because they would change what cfssl signs. */
+/* cfssl settings that moat does not support. They are rejected instead of ignored, because in cfssl
+ * they affect which certificates are signed or what they contain. */
 static const char *const refused[] = {
     "ct_log_servers",
     "CSRWhitelist",

@@ -1,5 +1,6 @@
-/* The scores that rank certification paths in this file must match cfssl's. With other values,
- * `cfssl bundle` would select different certificate chains than the original cfssl. */
+/* Scores for how widely clients support an algorithm, used to rank certification paths. All scores
+ * in this file must match cfssl's, so that `cfssl bundle` selects the same chains as the original
+ * cfssl. */
 #include "pki/cfssl/rank.h"
 
 #include <string.h>

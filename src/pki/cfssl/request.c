@@ -100,8 +100,9 @@ enum rc request_subject(struct cfssl *c, const struct doc *t, const struct node 
     return rc;
 }
 
-/* With a subject override, cfssl keeps only the attributes that an override can set. This also
- * keeps a client of the server from hiding a second common name in "OID". */
+/* Copy one attribute of a CSR's subject when that subject is being overridden. As in cfssl,
+ * attributes that an override cannot set are dropped. This also stops a client of `cfssl serve`
+ * from adding a second common name through the "OID" field. */
 static void keep_overridable(const struct cfssl *c, const struct pki_item *item,
                              struct pki_list *out)
 {

@@ -394,7 +394,8 @@ enum rc sign_self(struct cfssl *c, const struct request *r, const struct pki_key
     if (p)
         rc = check_usages(c, p);
     if (p && rc == RC_OK) {
-        /* The request is the caller's own, so all its extensions apply, basicConstraints too. */
+        /* The certificate is self-signed, so the request is trusted: copy all its extensions,
+         * including basicConstraints. */
         struct pki_template t = {.subject = r->t.subject,
                                  .names = r->t.names,
                                  .extensions = r->t.extensions,

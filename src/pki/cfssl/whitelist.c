@@ -58,8 +58,9 @@ static const char *copy_bracket_item(const char *text, struct buf *out)
         text++;
         last = take_character(&text);
     }
-    /* POSIX has no escapes in brackets, but a collating symbol is literal in any position. A range
-     * is spelled out, because REG_ICASE would change its bounds. */
+    /* POSIX has no backslash escapes in brackets, so write punctuation as a collating symbol such
+     * as [.-.], which is literal in any position. List each character of a range, because REG_ICASE
+     * would change the range's bounds. */
     for (unsigned c = first; c <= last; c++)
         buf_printf(out, ispunct((int)c) ? "[.%c.]" : "%c", (int)c);
     return first && first <= last ? text : NULL;
