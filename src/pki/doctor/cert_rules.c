@@ -164,8 +164,8 @@ static bool is_of_future(const void *subject, struct rule_values *w)
     return cert_text_seconds_until(begin, s->shown->now_s) > 0;
 }
 
-/* Warn only in the last quarter of the validity period. Short-lived certificates are normally
- * renewed in their last third, and must not cause a warning before then. */
+/* Warn only in the last quarter of the validity period. A short-lived certificate is normally
+ * renewed when a third of its lifetime is left, so it causes no warning unless renewal is late. */
 static bool ends_soon(const void *subject, struct rule_values *w)
 {
     const struct cert_subject *s = subject;

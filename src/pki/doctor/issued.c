@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Return true for a member's issuer (core/x509/member.h). It is a CA certificate, but that is no
- * risk because name constraints limit it to the member's hosts. */
+/* Return true for the intermediate CA of a cluster member (core/x509/member.h). Being a CA is no
+ * risk for such a certificate, because name constraints limit it to the member's hosts. */
 static bool is_member_s(const struct pki_template *t)
 {
     return t->ca && t->permitted.n > 0 && t->usages & TO(PKI_SERVER_AUTH);

@@ -6,8 +6,9 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-/* Return true if the host ends with the text after the pattern's "*", or equals the pattern's
- * parent domain. For example, *.example.org nearly matches a.b.example.org and example.org. */
+/* Return true if a wildcard looks as if it should match the host, although it does not. For
+ * example, *.example.org nearly matches a.b.example.org (too many labels) and example.org (too
+ * few). */
 static bool wildcard_nearly_matches(struct slice pattern, struct slice host)
 {
     const uint8_t *star = memchr(pattern.p, '*', pattern.n);

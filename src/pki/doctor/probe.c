@@ -17,7 +17,7 @@ struct probe_layer {
     struct layer layer;
     struct probe_options opt;
     struct probe *out;
-    struct probe discarded; /* replaces *out after probe_layer_abandon */
+    struct probe discarded; /* after probe_layer_abandon, `out` points here */
     SSL_CTX *ctx;
     SSL *ssl; /* uses memory BIOs; NULL for a plaintext probe */
     struct buf heard;

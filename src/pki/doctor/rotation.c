@@ -30,9 +30,10 @@ static const struct server_state unconfirmed = {
     "is not heard of: name its client and peer URLs",
     "is not confirmed as ready: include its client and peer URLs in --endpoints"};
 
-/* Return true if this URL verifies client certificates with a CA of the other role (members or
- * clients). Such a URL does not reveal whether the server trusts the rotated CA; only the
- * certificate that it presents can be checked. */
+/* There is one CA for clients and one for members, and only one of them is being rotated. Return
+ * true if the probed URL uses the other one, such as a client URL while the members' CA is rotated.
+ * Such a URL does not reveal whether the server trusts the new CA; only the certificate that it
+ * presents can be checked. */
 static bool serves_other_role(const struct ca_dir *a, const struct rotation_check *w,
                               const struct probe *seen)
 {
@@ -45,11 +46,13 @@ static bool serves_other_role(const struct ca_dir *a, const struct rotation_chec
         if (a->cas[i].role == CA_ROLE_MEMBERS &&
             trust_in(seen, slice_str(a->cas[i].pem)) == TRUST_YES)
             return true;
-    return w->role == CA_ROLE_MEMBERS; /* a client URL may trust any third-party CA */
+    /* The URL trusts an unknown CA. Assume that it is a client URL, which may use a third-party
+     * CA. */
+    return w->role == CA_ROLE_MEMBERS;
 }
 
-/* Return true if the server is ready for the next rotation step. `apart` means that the URL serves
- * the other CA role. */
+/* Return true if the server is ready for the next rotation step. `apart` is the result of
+ * serves_other_role: the URL does not verify its clients with the CA that is being rotated. */
 static bool is_server_ready(const struct rotation_check *w, const struct probe *seen, bool apart,
                             const struct server_state **state)
 {
@@ -106,9 +109,10 @@ static void add_server(struct rotation_check *w, struct rotation_server s)
     w->servers[w->servers_n++] = s;
 }
 
-/* Report the members that have a valid issuer in the CA directory but that no probe has confirmed
- * as ready. Before the new CA starts to sign, a member that serves plaintext cannot be confirmed,
- * so each plaintext URL may stand for one such member. */
+/* Report the members that have a valid intermediate CA in the CA directory, but that no probe has
+ * confirmed as ready. A probe cannot identify a member that serves plaintext. So, until the new CA
+ * starts to sign, report nothing if there are at least as many plaintext URLs as unconfirmed
+ * members. */
 static void report_missing_members(const struct ca_dir *a, struct rotation_check *w, size_t urls)
 {
     size_t members = 0;
@@ -121,8 +125,9 @@ static void report_missing_members(const struct ca_dir *a, struct rotation_check
         if (!pki_list_contains(&w->ready, is->name))
             pki_list_add(&w->missing, 0, slice_str(is->name));
     }
-    /* Peer URLs are often plaintext. When the clients' CA is rotated, plaintext URLs therefore
-     * count only if at least two URLs per member were given. */
+    /* When the clients' CA is rotated, a plaintext URL may be only the peer URL of a member whose
+     * client URL uses TLS. So let plaintext URLs account for unconfirmed members only if at least
+     * two URLs (client and peer) per member were given. */
     bool all_named = w->role == CA_ROLE_MEMBERS || urls >= 2 * members;
     bool excused = w->r.next && all_named && w->missing.n <= w->plain;
     for (size_t i = 0; i < w->missing.n && !excused; i++)

@@ -73,7 +73,8 @@ static bool is_unreachable(const void *subject, struct rule_values *w)
     return first->state == PROBE_UNREACHABLE;
 }
 
-/* Set {got} to the plaintext URL scheme and {want} to the TLS scheme. */
+/* Fill in the placeholders of the rule's message: {got} is the plaintext URL scheme, and {want} is
+ * the TLS scheme. */
 static void set_schemes(const void *subject, struct rule_values *w)
 {
     const struct link_subject *s = subject;
