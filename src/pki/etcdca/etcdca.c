@@ -477,7 +477,7 @@ int etcdca_main(const char *name, int argc, char **argv)
                        .flags = &cli.flags,
                        .dir = flag_string(&cli.flags, "depot-path"),
                        .now_s = time(NULL)};
-    /* the command is its row's first field */
+    /* cli.command points to the first field of a struct row, so the cast is valid. */
     enum rc rc = run(&e, (const void *)cli.command, &cli.args);
     if (rc != RC_OK) {
         fflush(stdout);
