@@ -7,7 +7,8 @@
 struct cache_entry {
     struct keyed name; /* cache key: the caller's identity and the request */
     struct list link;
-    struct cache_ticket *ticket; /* NULL once the response has been stored */
+    /* the reservation of the call in progress; NULL once its response is stored */
+    struct cache_ticket *ticket;
     uint64_t asked_ns;
     struct buf answer;
     size_t key_n;

@@ -6,9 +6,9 @@
  * cluster does not grow with their number. Responses for different leases may be reordered, as in
  * etcd's proxy.
  *
- * A struct keepalive_upstream is a stream to the cluster for some of the leases of one caller. A
- * server answers the requests on a stream in order, so an error that ends the stream belongs to the
- * oldest unanswered request. */
+ * Each caller (client identity) has its own streams to the cluster, and its leases are spread over
+ * them. A struct keepalive_upstream is one such stream. A server answers the requests on a stream
+ * in order, so an error that ends the stream belongs to the oldest unanswered request. */
 #include "core/base/mem.h"
 #include "proxy/grpc/inner.h"
 
@@ -37,7 +37,8 @@ struct renewal {
     struct list sent;
     struct list served;  /* requests that the renewal in flight answers */
     struct list waiting; /* requests that wait for the next renewal */
-    /* the number of the only client stream that requested the last renewal; 0 if several did */
+    /* If only one client stream requested the last renewal, that stream's `number`. 0 if several
+     * streams did. */
     uint64_t sole;
     struct timer gather;
     size_t charged;
@@ -146,8 +147,9 @@ static void on_gathered(struct timer *t)
         renew(r);
 }
 
-/* Send the next renewal without delay if the collection period is over, or if the request comes
- * from the lease's only client. */
+/* Send the next renewal now, unless it should wait for requests from other clients. It waits only
+ * while the `gather` timer runs, and not if the request comes from the only client of the previous
+ * renewal. */
 static void renew_if_alone(struct renewal *r)
 {
     if (!list_empty(&r->sent) || list_empty(&r->waiting))
@@ -164,8 +166,8 @@ static void on_renewed(struct renewal *r, const struct pb_lease_keep_alive_respo
     if (answer->ttl > 0 && answer->ttl < 20 * KEEP_ALIVE_GATHER_MS / 1000)
         gather_ms = (uint64_t)answer->ttl * 1000 / 20;
     uint64_t served = 0;
-    /* r stays in the `sent` list during this loop, so requests that are read during the loop wait
-     * for the next renewal. */
+    /* Answering a client may read its next request. r stays in the `sent` list during this loop, so
+     * that such a request waits for the next renewal. */
     for (struct list *item; (item = list_pop(&r->served)); served++) {
         struct renew_request *w = CONTAINER_OF(item, struct renew_request, link);
         struct keepalive_stream *k = w->client;

@@ -18,7 +18,8 @@
 struct resolver {
     struct grpcproxy *proxy;
     char host[HOST_NAME_MAX + 1];
-    /* the call that grants, stores, renews or revokes this proxy's registration */
+    /* The call to the cluster that maintains this proxy's registration: it grants, renews or
+     * revokes the lease, or puts the key. */
     struct upstream_call entry;
     struct timer entry_due;
     int64_t lease; /* lease of the registration; 0 if there is none */
@@ -198,7 +199,7 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
         return;
     }
     AUTO(mem_free_at) char *from = mem_printf("%s/", p->opt.resolver_prefix);
-    /* '0' follows '/' in ASCII */
+    /* The range covers all keys under PREFIX/, because '0' follows '/' in ASCII. */
     AUTO(mem_free_at) char *to = mem_printf("%s0", p->opt.resolver_prefix);
     struct pb_range_request range = {.key = slice_str(from),
                                      .range_end = slice_str(to),

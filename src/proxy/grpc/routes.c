@@ -87,7 +87,8 @@ static void on_health_late(struct timer *t)
     report_health(CONTAINER_OF(t, struct pending_request, limit), &status);
 }
 
-/* Concurrent health requests share one read. That read is not canceled when the requests end. */
+/* Check the cluster's health with a Range request. Concurrent HTTP requests share one such read,
+ * which is not canceled when they end. */
 static void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;

@@ -184,7 +184,7 @@ static enum rc stop(void *arg, enum rc rc)
 {
     struct grpc_proxy_daemon *d = arg;
     if (rc == RC_OK)
-        rc = d->err->rc; /* set by on_refused */
+        rc = d->err->rc; /* an error that stopped the loop (see on_refused) */
     listeners_close(&d->listeners);
     if (d->proxy) {
         grpcproxy_leave(d->proxy);

@@ -1,8 +1,8 @@
 /* Forwards calls that have a single request.
  *
- * A call that completes on its own is not canceled when its client disconnects. The cache needs to
- * know when a write has finished, and the main connection must stay free of cancellations
- * (proxy/grpc/upstream.h). */
+ * A short call, such as Put, is not canceled when its client disconnects. The cache needs to know
+ * when a write has finished. Also, a server limits the cancellations per connection, and all short
+ * calls share one connection (proxy/grpc/upstream.h). */
 #include "core/base/mem.h"
 #include "proxy/grpc/inner.h"
 #include "proxy/grpc/namespace.h"
@@ -246,8 +246,8 @@ static void vet_revoke(struct relay *r)
     upstream_call_begin(&r->upstream_call);
 }
 
-/* Apply --namespace to the request. Returns false if the call has been ended, as do check_size,
- * look_in_cache and check_loop. */
+/* Apply --namespace to the request. Returns false if the call has been ended here and must not be
+ * forwarded. The results of check_size, look_in_cache and check_loop mean the same. */
 static bool enter_namespace(struct relay *r)
 {
     struct rpc_call *call = r->call;
@@ -304,9 +304,9 @@ static bool look_in_cache(struct relay *r)
     return false;
 }
 
-/* Detect a loop of proxies. A preflight health check (proxy/grpc/upstream.h) collects the ID of
- * each proxy that forwards it. Reject the check if it already has this proxy's ID; otherwise append
- * the ID. */
+/* Detect a loop of proxies. A proxy tests each new connection with a health check, and every proxy
+ * on the way appends its ID to the service name in that check. Reject the check if it already has
+ * this proxy's ID; otherwise append the ID. */
 static bool check_loop(struct relay *r)
 {
     struct rpc_call *call = r->call;

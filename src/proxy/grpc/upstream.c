@@ -15,7 +15,9 @@ struct side_conn {
     struct client_conn *conn;
     struct preflight preflight;
     size_t streams;
-    uint64_t calm_ns; /* the time at which the count of recently canceled streams reaches zero */
+    /* Each canceled stream counts against this connection's stream limit for a while. This is the
+     * time at which the last one stops counting. */
+    uint64_t calm_ns;
 };
 
 static void schedule_turn(void *arg)
@@ -46,7 +48,8 @@ static enum rc no_answer(const struct upstream *up, struct err *err)
 
 /* ---- Side connections, which carry long-lived streams ---- */
 
-/* Stop using a side connection for new streams. Its open streams continue. */
+/* Stop using a side connection (an extra connection for long-lived streams) for new streams. Its
+ * open streams continue. */
 static void side_drop(struct side_conn *s)
 {
     preflight_end(&s->preflight);
@@ -154,9 +157,10 @@ static void on_heard(void *arg)
     liveness_heard(arg);
 }
 
-/* Check that the member still responds. This uses a health check, because HTTP/2 pings at this rate
- * would violate the member's --grpc-keepalive-min-time. Even a single endpoint is checked: if a
- * load balancer closed the idle main connection, every watch would restart. */
+/* Check that the member still responds. This uses a gRPC health check, because HTTP/2 pings at this
+ * rate would violate the member's --grpc-keepalive-min-time. The check also runs if there is no
+ * other endpoint to switch to. It keeps a load balancer from closing the connection as idle, which
+ * would restart every watch. */
 static bool check_member(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -174,8 +178,9 @@ static bool check_member(struct liveness *l)
     return true;
 }
 
-/* Switch to the next endpoint. Calls on the silent member are aborted only once an endpoint is
- * ready again, because the whole network may be down. */
+/* The member has stopped responding, so switch to the next endpoint. The calls in progress on that
+ * member are aborted only once some endpoint is ready again, because the whole network may be
+ * down. */
 static void on_silent(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -242,8 +247,8 @@ static void poll_preflight(struct upstream *up)
     env_after(up->env, &up->limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
-/* A new side connection also gets a preflight check, because one address may lead to several
- * members. */
+/* Advance the setup of a new connection for long-lived streams. It needs its own initial check
+ * (preflight.c), because one address may lead to several members. */
 static void poll_next_side(struct upstream *up)
 {
     struct side_conn *s = up->next_side;
@@ -471,8 +476,9 @@ static void send_stream(struct upstream_stream *l, struct side_conn *side)
         headers[n++] =
             (struct client_header){ON_BEHALF_HEADER, name.n ? buf_slice(&name) : SLICE_LIT("")};
     else if (!l->who.own && *up->opt.cert)
-        /* This header stops etcd and moat from authenticating the call as the user in the proxy's
-         * certificate, whatever names that certificate has now or after a renewal. */
+        /* The call must not run as the user in the proxy's own certificate. This header marks it as
+         * coming from the gRPC gateway, so etcd and moat do not authenticate it by that
+         * certificate, whatever names the certificate has. */
         headers[n++] = (struct client_header){"grpcgateway-accept", SLICE_LIT("*/*")};
     l->call = client_call_new(side ? side->conn : up->connector.conn, l->method->path, headers, n);
     l->side = side;

@@ -119,8 +119,9 @@ void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r
                                                         .cancel_reason = r->cancel_reason});
 }
 
-/* Return true if the client reads too slowly to be sent more events. This requires more than
- * RPC_QUEUED_LOW queued bytes, which guarantees that on_drained is called later. */
+/* Return true if the client reads too slowly to be sent more events. This is never true unless more
+ * than RPC_QUEUED_LOW bytes are queued, which guarantees a later call of on_drained to resume the
+ * watches. */
 static bool is_slow(const struct watch_stream *a)
 {
     const struct http_budget *budget = a->upstream->proxy->opt.budget;
@@ -177,9 +178,9 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
     rpc_send_shared(a->call, slice_of(head, (size_t)(end - head)), b->events);
 }
 
-/* Return true if progress at this revision may be reported to the subscriber. The reported revision
- * must never decrease, as it could after a switch to a lagging member, and must not precede the
- * watch's start revision. */
+/* Return true if a progress notification with this revision may be sent to a client's watch. The
+ * reported revision must never decrease, as it could after a switch to a lagging member, and must
+ * not precede the watch's start revision. */
 static bool has_reached(const struct subscriber *s, int64_t revision)
 {
     return revision + 1 >= s->next && revision >= s->progress_sent && revision >= s->start;
@@ -195,8 +196,9 @@ void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r
                        &(struct pb_watch_response){.header = r->header, .watch_id = s->id});
 }
 
-/* Like a server, send no notification if the stream has no watch, or if one of its watches is
- * paused for a slow client or starts at a future revision. */
+/* Answer a client's progress request. Returns false if the watches have not caught up yet, so the
+ * request must be repeated. Like a server, drop the request if the stream has no watch, or if one
+ * of its watches is paused for a slow client or starts at a future revision. */
 bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header)
 {
     size_t alive = 0;
@@ -249,8 +251,8 @@ static void create(struct watch_stream *a, const struct pb_watch_create_request 
 {
     struct grpcproxy *p = a->upstream->proxy;
     struct buf what = {0};
-    /* Reject a negative start revision, as etcd 3.7 does. etcd 3.4 accepts -1, but that is no
-     * definite revision from which a broadcast could resume. */
+    /* Reject a negative start revision, as etcd 3.7 does. etcd 3.4 accepts -1, but the proxy needs
+     * a definite revision from which it can resume the watch. */
     if (r->start_revision < 0) {
         send_refusal(a, &a->upstream->header, slice_str(etcd_error_text(ETCD_COMPACTED)));
         return;

@@ -9,10 +9,10 @@
 #define NO_WATCH (-1) /* the watch_id of a response about the whole stream */
 
 enum broadcast_state {
-    BROADCAST_UNSENT,  /* no watch exists on the cluster */
+    BROADCAST_UNSENT,  /* this shared watch (broadcast) does not exist on the cluster */
     BROADCAST_PENDING, /* the create request has not been answered yet */
     BROADCAST_BEHIND,  /* created, but may still be receiving past events */
-    BROADCAST_CURRENT, /* caught up; identical watches have only one such broadcast */
+    BROADCAST_CURRENT, /* caught up; identical watches in this state are merged */
 };
 
 struct watch_broadcast {
@@ -95,8 +95,8 @@ static void request(struct watch_broadcast *f, int64_t start)
     arena_fini(&arena);
 }
 
-/* Free the broadcast if it has no subscribers, expects no create response and is not being served.
- * Returns true if it was freed. */
+/* Free the broadcast (a shared watch on the cluster), unless a client still uses it, its create
+ * response is outstanding, or a response for it is being handled. Returns true if it was freed. */
 static bool drop_if_unused(struct watch_broadcast *f)
 {
     if (!list_empty(&f->subscribers) || f->state == BROADCAST_PENDING || f->upstream->serving == f)
@@ -110,8 +110,9 @@ static bool drop_if_unused(struct watch_broadcast *f)
     return true;
 }
 
-/* Mark f as caught up. If an identical broadcast has also caught up, merge the two and keep the one
- * with the lower `next` revision. This may free f. */
+/* Mark f as caught up. If an identical watch on the cluster has also caught up, merge the two. Keep
+ * the one that is further behind (lower `next`), so that no client misses an event. This may free
+ * f. */
 static void make_current(struct watch_broadcast *f)
 {
     struct watch_upstream *l = f->upstream;
@@ -186,9 +187,9 @@ static bool stop_serving(struct watch_broadcast *f)
     return !drop_if_unused(f);
 }
 
-/* Handle a rejected create request. If the auth token has expired since a client's watch began,
- * fail that client's stream. The client then authenticates again, as it does after losing a
- * member. */
+/* Handle the cluster's refusal to create a watch. If an existing client watch was being resumed and
+ * its auth token has expired, fail that client's whole stream. The client then reconnects and
+ * authenticates again, as it does when a member fails. */
 static void on_refused(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     struct client_status status = {0};
@@ -231,8 +232,9 @@ static void on_created(struct watch_broadcast *f, const struct pb_watch_response
         make_current(f);
 }
 
-/* Handle a watch that the cluster has canceled. After a compaction, subscribers that need only
- * revisions that still exist are kept, and the watch is recreated for them. */
+/* Handle a watch that the cluster has canceled, and cancel the client watches that share it. After
+ * a compaction, keep the client watches that need no compacted revision, and create the watch again
+ * for them. */
 static void on_canceled(struct watch_broadcast *f, const struct pb_watch_response *r)
 {
     list_each (item, &f->subscribers)
@@ -252,8 +254,9 @@ static void on_events(struct watch_broadcast *f, struct pb_watch_response *r)
         namespace_leave(p->opt.prefix, r->events[i].kv);
         namespace_leave(p->opt.prefix, r->events[i].prev_kv);
     }
-    /* In a partial batch of past events, etcd and moat 0.4 send the current revision. A client that
-     * resumed after it would miss the next batches. */
+    /* Set the header's revision to that of the last event. When past events are sent in several
+     * batches, etcd and moat 0.4 put the current revision in each header. A client that resumed
+     * from that revision would miss the remaining batches. */
     r->header->revision = r->events[r->events_n - 1].kv->mod_revision;
     codec_header(r->header, &header);
     wire_encode(&wire_watch_response,
@@ -364,8 +367,8 @@ static void dispatch(struct watch_upstream *l, struct pb_watch_response *r)
     } else {
         on_progress(f, r);
     }
-    /* Resume reading client requests only now, because a request may change or free any
-     * broadcast. */
+    /* Resume reading client requests only now, because handling a request may change or free any of
+     * the shared watches used above. */
     for (struct list *item; (item = list_pop(&l->released));)
         rpc_unhold(CONTAINER_OF(item, struct watch_stream, released)->call);
 }
