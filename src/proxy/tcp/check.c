@@ -44,9 +44,9 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 {
     struct tcp_check *k = arg;
     k->dial = NULL;
-    /* Do not treat these errors as silence. Running out of file descriptors says nothing about the
-     * endpoint, and a draining load balancer refuses new connections but still serves the existing
-     * ones. */
+    /* Two errors count as an answer, so that the endpoint is not declared dead. Running out of file
+     * descriptors says nothing about the endpoint. A refused connection may come from a draining
+     * load balancer, which still serves its existing connections. */
     if (rc == RC_NO_FDS || strcmp(why, strerrordesc_np(ECONNREFUSED)) == 0)
         k->answered(k->arg);
 }
@@ -95,8 +95,9 @@ void tcp_check_keep_alive(const struct io_conn *c, int seconds)
     (void)setsockopt(io_conn_fd(c), IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
 }
 
-/* Setting TCP_KEEPIDLE restarts the keepalive timer. The interval between unanswered probes stays
- * long, so the kernel does not close the connection after a short outage. */
+/* Trigger a keepalive probe by setting TCP_KEEPIDLE, which restarts the keepalive timer.
+ * TCP_KEEPINTVL keeps its long value, so that the kernel does not close the connection after a
+ * short outage. */
 bool tcp_check_host(const struct io_conn *c)
 {
     const int seconds = 1;

@@ -17,9 +17,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { CLIENT, SERVER }; /* the two ends of a splice */
+enum { CLIENT, SERVER }; /* the two sides of a forwarded connection */
 
-/* An endpoint and its health state. */
 struct remote {
     struct tcp_gateway *gateway;
     const struct tcp_gateway_endpoint *at;
@@ -36,9 +35,9 @@ struct remote {
     struct list conns;     /* the open client connections to this endpoint */
     struct liveness liveness;
     struct tcp_check half_close;
-    struct tcp_check check; /* sends an HTTP request if the half_close check gets no answer */
-    bool awaited;           /* a client has sent data since the last answered check */
-    bool silent;            /* the endpoint was deactivated for silence and must answer a check */
+    struct tcp_check check; /* fallback check with an HTTP request, after `half_close` */
+    bool awaited;           /* a client has sent data since the last answered health check */
+    bool silent;            /* deactivated for not responding; must answer a health check */
 };
 
 struct tcp_gateway {
@@ -50,13 +49,14 @@ struct tcp_gateway {
     struct remote remotes[BALANCE_MAX];
     uint64_t proven; /* bit set of the endpoints that passed TLS verification or need none */
     uint64_t active;
-    uint64_t probed;  /* bit set of the endpoints whose loop probe is valid; a response clears it */
-    uint64_t looping; /* bit set of the endpoints that lead back to this gateway; never used */
+    uint64_t probed;  /* bit set: endpoints that have not responded since their loop probe */
+    uint64_t looping; /* bit set: endpoints that lead back to this gateway and get no clients */
     struct log_window dropped;
     bool closing;
 };
 
-/* A pass-through layer in front of one end of a splice. It reports the first bytes received. */
+/* A protocol layer that observes one side of a forwarded connection, without changing the data. It
+ * passes the first bytes that it receives to the callback `first`. */
 struct tap {
     struct layer layer;
     struct layer *end;
@@ -64,15 +64,14 @@ struct tap {
     void (*first)(struct gateway_conn *p, struct slice bytes); /* NULL after it was called */
 };
 
-/* A client's connection. */
 struct gateway_conn {
     struct tcp_gateway *gateway;
     struct tap taps[2];
     struct splice *splice;
-    struct io_conn *client; /* valid while the client's end of the splice is open */
+    struct io_conn *client; /* valid while the client's side of the connection is open */
     struct remote *remote;  /* the endpoint that is in use or being tried */
     uint64_t tried;
-    struct io_conn *server; /* valid while in_remote is linked */
+    struct io_conn *server; /* valid while this struct is in the list remote->conns */
     struct list in_remote;
 };
 
@@ -113,7 +112,8 @@ static void dial(const struct remote *r, struct io_dial_options opt)
     (void)io_dial(r->gateway->opt.loop, &opt); /* the event loop owns the attempt */
 }
 
-/* After startup, a host name may begin to resolve to the gateway itself (CVE-2020-15114). */
+/* Refuse to connect to the gateway's own address, to which a host name may begin to resolve after
+ * startup (CVE-2020-15114). */
 static bool remote_allows(void *arg, const struct io_sockaddr *at)
 {
     const struct remote *r = arg;
@@ -230,8 +230,8 @@ static void on_timer(struct timer *t)
 
 /* ---- Silent endpoints ---- */
 
-/* Check an endpoint that has been quiet. While all clients are idle, use TCP keepalive instead of a
- * new connection, because etcd logs each check of a TLS port as a failed handshake. */
+/* Check that a quiet endpoint is alive. While all clients are idle, use TCP keepalive rather than a
+ * test connection, which etcd would log as a failed handshake on a TLS port. */
 static bool check_remote(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -260,7 +260,7 @@ static void on_check_answered(void *arg)
         activate(r);
 }
 
-/* Close the endpoint's connections, because only clients know which requests are safe to retry. */
+/* The endpoint is silent. Close its connections; only clients know what is safe to retry. */
 static void on_silent(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -327,7 +327,8 @@ static struct layer *tap(struct gateway_conn *p, unsigned end, struct io_conn *c
 
 /* ---- Loop detection ---- */
 
-/* Send the loop probe on the new connection, then close the connection. */
+/* Send the loop probe to the endpoint, then close the connection. The probe is an HTTP request with
+ * a random token. If it arrives at this gateway, the endpoint leads back here. */
 static struct layer *on_probing(void *arg, struct io_conn *c, struct slice peer)
 {
     const struct remote *r = arg;
@@ -347,8 +348,9 @@ static void on_unprobed(void *arg, enum rc rc, const char *why)
     r->probe_ns = 0;
 }
 
-/* Generate a loop probe with a new random token. The token must be unpredictable, because any
- * client that sends the probe to the gateway deactivates the endpoint. */
+/* Generate the HTTP request that detects a loop. If the request arrives at this gateway, the
+ * gateway deactivates the endpoint. The token in it must be unpredictable, or any client could
+ * cause that. */
 static void make_probe(struct remote *r)
 {
     uint64_t number = 0;
