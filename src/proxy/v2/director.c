@@ -21,8 +21,9 @@ static void on_check_data(struct fetch_pool_call *call, struct slice piece)
     fetch_pool_consumed(call, piece.n);
 }
 
-/* Only a failed connect or a timeout counts as silence. A rejected TLS handshake or a local limit
- * is no reason to end requests on working connections. */
+/* A health check has ended. The endpoint counts as alive unless the connect failed or the check
+ * timed out. A rejected TLS handshake or a local resource limit is no reason to abort the requests
+ * on working connections. */
 static void on_check_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
     if (!end->server_failed || (end->step != FETCH_POOL_DIAL && end->rc != RC_TIMEOUT))
@@ -146,8 +147,8 @@ void director_fail(struct director *d, const struct fetch_pool *up, const char *
     err_set(&d->failure, RC_CLOSED, "%s: %s", fetch_pool_url(up), why);
     if (!e || e->held_ns > now_ns)
         return;
-    /* Limit the logging rate. With a short hold time (hold_ms), every request would otherwise log a
-     * line. */
+    /* Limit the logging rate. If a failed endpoint is avoided only briefly (hold_ms), every request
+     * would otherwise log a line. */
     if (hold_ns >= LOG_WINDOW_NS || e->held_ns == 0 || now_ns - e->held_ns >= LOG_WINDOW_NS)
         log_warn(env->log, "marked endpoint unavailable", "endpoint", STR(fetch_pool_url(up)),
                  "why", STR(why), "for", NS(hold_ns));

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 struct refresh;
-/* Callback that continues the refresh round after a request. `why` is NULL if a response arrived,
- * and otherwise describes the failure. */
+/* A refresh round is a series of requests that updates the proxy's list of members. This callback
+ * runs after each request. `why` describes the failure, or is NULL if a response arrived. */
 typedef void step(struct refresh *s, const char *why);
 
 struct refresh {
@@ -20,7 +20,7 @@ struct refresh {
     /* The request in progress. */
     struct fetch_pool_call call;
     struct http_header via;
-    struct fetch_pool *asked; /* where the request was sent; not owned by this field */
+    struct fetch_pool *asked; /* the connection pool that the request uses (borrowed) */
     struct fetch_pool *peer;  /* temporary pool for a request to a peer URL, or NULL */
     step *then;
     struct timer deadline;

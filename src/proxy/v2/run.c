@@ -22,7 +22,8 @@
 struct proxy_daemon {
     struct daemon daemon;
     const struct conf *conf;
-    const char *program; /* NULL: running under the name etcd */
+    /* the program's name for the startup summary; NULL if it was invoked as "etcd" */
+    const char *program;
     char *dir;
     char *file;
     struct url_set first; /* the initial peer URLs */
@@ -30,7 +31,8 @@ struct proxy_daemon {
     struct buf stored;    /* the current contents of `file` */
     bool save_failed;
     struct tls_config clients;
-    /* has no listener; only checks the TLS files and reports their expiry */
+    /* The peer TLS settings. No listener uses them; they only serve to check the certificate files
+     * and to report their expiry. */
     struct tls_config peers;
     struct tls *to_endpoints;
     struct tls *to_peers; /* NULL if to_endpoints is also used for peer URLs */
@@ -135,9 +137,10 @@ static bool has_pair(const struct conf_tls *c)
     return text_is_set(c->client_cert) || text_is_set(c->cert);
 }
 
-/* Return true if the proxy must use only https peer URLs. The member list from a peer URL decides
- * where clients' requests and passwords are sent, so a proxy that can verify peers always does. The
- * exception is an operator who lists an http URL in --initial-cluster. */
+/* Return true if the proxy must use only https peer URLs. The proxy gets the member list from a
+ * peer URL, and sends clients' requests and passwords to the listed members. A proxy that is able
+ * to verify peers therefore refuses http, unless the operator has listed an http URL in
+ * --initial-cluster. */
 static bool refuses_http_peers(const struct conf *c)
 {
     for (size_t i = 0; !conf_discovers(c) && i < c->member_count; i++)
@@ -183,7 +186,8 @@ static enum rc open_outgoing(struct proxy_daemon *d, struct outgoing way, struct
     const char *keys = text_is_set(own->client_cert) ? own->client_key : own->key;
     AUTO(mem_free_at) char *cert = tls_next_file(&certs);
     AUTO(mem_free_at) char *key = tls_next_file(&keys);
-    /* --client-cert-allowed-hostname names the proxy's clients, not the members. */
+    /* Do not apply --client-cert-allowed-hostname to the members that the proxy connects to. That
+     * flag restricts only the proxy's own clients. */
     struct tls_options tls = conf_options_trust(conf, trust);
     if (trust != &conf->peer_tls)
         tls.clients = (struct tls_clients){.crl = trust->crl};
@@ -198,8 +202,8 @@ static enum rc open_outgoing(struct proxy_daemon *d, struct outgoing way, struct
     return RC_OK;
 }
 
-/* Set up TLS. As in etcd, the proxy presents --cert-file when it connects to client URLs. Without
- * that flag, it presents the peer certificate there too. */
+/* Set up TLS. As in etcd, the proxy presents --cert-file when it connects to the members' client
+ * URLs. If that flag is not set, it presents its peer certificate to them instead. */
 static enum rc open_tls(struct proxy_daemon *d, struct err *err)
 {
     bool strict = d->program && !d->conf->allow_loose_keys;
