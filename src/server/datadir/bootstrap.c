@@ -135,7 +135,7 @@ enum rc bootstrap_discover(struct conf *conf, struct log *log, struct err *err)
                        "cluster (--initial-cluster-state=existing), omit the token and use the "
                        "flags that `member add` prints",
                        conf->data_dir);
-    /* before discovery, conf lists only this member */
+    /* Validate this member's own flags. Discovery has not added the other members to conf yet. */
     enum rc rc = conf_check_bootstrap(conf, err);
     if (rc != RC_OK)
         return rc;

@@ -137,9 +137,9 @@ enum rc datadir_make(const struct datadir *d, struct disk *disk, struct err *err
         rc = os_disk_make_path(disk, d->home, err);
     if (rc == RC_OK && d->layout == LAYOUT_ETCD)
         rc = layout_complete(disk, d->data, !d->wal_apart, err);
-    /* An earlier first start may have been killed before the database's directory entry was
-     * durable. Sync the entry before a WAL is created: after a power loss, a WAL without its
-     * database would look like damage. */
+    /* Sync the directory that holds the database before a WAL is created. An earlier start may have
+     * been killed after creating the database but before this sync. A power loss could then leave a
+     * WAL without a database, which would look like damage. */
     if (rc == RC_OK && exists(d->db) && !datadir_has_log(d, disk))
         rc = disk_sync_dir(disk, d->root, err);
     return rc == RC_OK ? os_disk_make_path(disk, parent, err) : rc;
@@ -158,7 +158,8 @@ enum rc datadir_remove_log(const struct datadir *d, struct disk *disk, struct er
     while (rc == RC_OK && exists(d->wal)) {
         char oldest[DISK_NAME_MAX + 1] = "";
         rc = disk_list(disk, d->wal, note_oldest, oldest, err);
-        /* Make the previous removal durable, even if a process that crashed did that removal. */
+        /* Make the removal of the previous file durable before removing the next one. Sync in the
+         * first iteration too, because a crashed process may have removed a file. */
         if (rc == RC_OK)
             rc = disk_sync_dir(disk, d->wal, err);
         if (rc != RC_OK || !*oldest)

@@ -75,7 +75,8 @@ static bool note_storage_version(void *found, struct slice key, struct slice val
     return true;
 }
 
-/* etcd 3.6 introduced the storage version, and removed the v2 API. */
+/* Return true if the database is from an etcd before 3.6, which may have v2 data. Only etcd 3.6 and
+ * later record a storage version, and they have no v2 API. */
 static bool predates_3_6(const struct bbolt *file)
 {
     struct bbolt_bucket meta;
@@ -92,7 +93,8 @@ enum rc etcd_source_check(struct env *env, const struct restore_options *opt,
         AUTO(mem_free_at) char *dir = data_dir_of(opt->path);
         if (!dir && resolved)
             dir = data_dir_of(resolved);
-        if (dir && !opt->etcd_wal_dir) /* a conversion already has the lock */
+        /* an in-place conversion (convert.c) has locked the file already */
+        if (dir && !opt->etcd_wal_dir)
             *lock = open(opt->path, O_RDONLY | O_CLOEXEC);
         enum rc rc =
             *lock < 0 ? RC_OK : lock_take(*lock, opt->path, LOCK_SHARED, LOCK_NO_WAIT, err);

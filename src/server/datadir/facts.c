@@ -12,8 +12,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Return the name of the other member in --initial-cluster from whose peer URLs this member ID is
- * derived, or NULL. An entry with this member's own peer URL is skipped. */
+/* Return the name of the other member in --initial-cluster that has the member ID `id`, or NULL.
+ * Each member's ID is computed from its peer URLs. An entry with this server's own name or peer URL
+ * is skipped. */
 static const char *find_owner(const struct conf *conf, uint64_t id)
 {
     for (size_t i = 0; i < conf->member_count; i++) {
@@ -51,7 +52,7 @@ static void read_identity(const struct conf *conf, const char *wal, bool read_lo
                           struct review_data *out)
 {
     struct disk disk;
-    struct rng rng = {0}; /* only for new segments, which are never written here */
+    struct rng rng = {0}; /* unused: the WAL needs random numbers only to create segments */
     struct env env = {.disk = &disk, .rng = &rng};
     struct wal_options options = {.env = &env, .dir = wal};
     os_disk_init(&disk);

@@ -103,8 +103,9 @@ static void warn(struct log *log, const char *flag, const char *given, const cha
              STR(why));
 }
 
-/* Return false if the member ID was derived from a different cluster token. A member that joined an
- * existing cluster always passes: its ID does not depend on a token, and `first` holds no URLs. */
+/* Return false if the member ID was computed from a cluster token other than `token`. `first` holds
+ * the peer URLs from which the ID was computed. For a member that joined an existing cluster,
+ * `first` holds no URLs and the result is true, because such an ID does not depend on a token. */
 static bool is_of_token(const struct identity *id, const char *first, const char *token)
 {
     struct identity begun = {0};

@@ -47,8 +47,9 @@ static bool store_is_unwritten(const struct inspection *s, const struct meta *me
 {
     uint8_t self[sizeof(s->member)];
     store_u64_big(self, s->member);
-    /* A database that was switched from etcd always counts as written, so the member keeps its IDs
-     * even if the flags are outdated, as etcd does. */
+    /* A database that was taken over from etcd always counts as containing data, even without keys.
+     * The member then keeps its stored IDs even if its flags are outdated, as an etcd member
+     * does. */
     bool written = meta->marks.revision > 1 || has_meta(s->storage, META_FOLLOWING) ||
                    has_meta(s->storage, META_ETCD_STAMP);
     for (enum table t = 0; t < TABLE_COUNT && !written; t++)
@@ -81,7 +82,8 @@ static bool is_write(const struct wal_entry *e)
     switch (r.field) {
     case RAFT_REQUEST_ALARM: /* `endpoint health` lists the alarms through the Raft log */
         return !lists_alarms(r.body);
-    case RAFT_REQUEST_COMPACTION: /* automatic; without keys there is nothing to compact */
+    /* may be automatic, and changes nothing if no key was ever written */
+    case RAFT_REQUEST_COMPACTION:
     case RAFT_REQUEST_LEVEL_RAISE:
     case RAFT_REQUEST_MEMBER_BEGIN:
     case RAFT_REQUEST_CLUSTER_MEMBER_ATTR_SET:
@@ -92,7 +94,7 @@ static bool is_write(const struct wal_entry *e)
 }
 
 struct write_search {
-    uint64_t after_index; /* earlier entries do not count */
+    uint64_t after_index; /* only the entries after this index are examined */
     bool found;
 };
 
@@ -173,7 +175,8 @@ void inspect_close(struct inspection *s)
 
 /* ---- The summary ---- */
 
-/* The rows of removed members have longer keys. */
+/* Count the current members. The table also has rows for removed members, whose keys are longer
+ * than a member ID. */
 static bool count_member(void *arg, struct slice key, struct slice value)
 {
     (void)value;
@@ -234,7 +237,8 @@ enum rc inspect_resume_discard(struct env *env, const struct datadir *dir, struc
     struct write_search writes = {0};
     if (!dir->fresh || access(dir->unused, F_OK) != 0)
         return RC_OK;
-    /* Check the WAL again, because the operator may have replaced it since the crash. */
+    /* An earlier start crashed while it was deleting an empty database and its WAL. Check again
+     * that the WAL has no writes, because the operator may have replaced the WAL since then. */
     enum rc rc = open_store(&s, env, dir->unused, false, err);
     if (rc != RC_OK)
         return rc;

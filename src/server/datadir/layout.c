@@ -15,8 +15,10 @@
 #define MARK      "member/moat" /* a symbolic link to snap; marks the directory as moat's */
 /* moat's database during a switch from etcd */
 #define SWITCH_CACHE "member/moat-switch/db"
-/* A restore adds this prefix to the targets of the links DATA/moat and MARK, and the first start
- * removes it. The prefix identifies a link that was moved out of a restored directory. */
+/* An operator may move only DATA/moat out of a restored directory, not noticing that it is just a
+ * link. The server would then start without the restored data. To detect this mistake, a restore
+ * adds this prefix to the targets of both links, DATA/moat and MARK (see layout_check_link). The
+ * first start removes the prefix. */
 #define RESTORED "./"
 
 #define BBOLT_MAGIC    0xED0CDAEDu
@@ -199,8 +201,8 @@ static void change_link(const char *data_dir, const char *below, const char *fro
         make_link(data_dir, below, to);
 }
 
-/* The links are changed in an order, here and in layout_complete, that never produces an
- * intermediate state that layout_check_link would reject. */
+/* Change MARK before DATA/moat; layout_complete undoes this in the reverse order. If a crash left
+ * the RESTORED prefix only on DATA/moat, layout_check_link would reject the directory. */
 void layout_mark_restored(const char *data_dir)
 {
     change_link(data_dir, MARK, "snap", RESTORED "snap");
@@ -220,8 +222,8 @@ enum rc layout_complete(struct disk *disk, const char *data_dir, bool has_wal, s
     AUTO(mem_free_at) char *moat = mem_printf("%s/moat", data_dir);
     change_link(data_dir, "moat", RESTORED STORE_DIR, STORE_DIR);
     change_link(data_dir, MARK, RESTORED "snap", "snap");
-    /* Make the MARK link durable first, so that after a crash the empty directories are not
-     * mistaken for etcd's. */
+    /* The MARK link identifies the directory as moat's. Make it durable before creating snap and
+     * wal, so that those empty directories are not mistaken for etcd's after a crash. */
     enum rc rc = make_link(data_dir, MARK, "snap") ? disk_sync_dir(disk, member, err) : RC_OK;
     if (rc == RC_OK)
         rc = make_dir(disk, data_dir, STORE_DIR, err);

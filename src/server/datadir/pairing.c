@@ -10,14 +10,17 @@
 
 #define META_PAIRING "pairing"
 #define MARK_FILE    "%s/pairing"
-#define RECORD_BYTES 16u /* two 64-bit numbers, in the database row and in the mark file */
+/* The database and the WAL directory each store a record of this size: the random number that pairs
+ * them (pairing.h), followed by a 64-bit value that validates it. */
+#define RECORD_BYTES 16u
 
 #define WAY_OUT                                                                                    \
     "Put back the matching WAL or database, or correct --wal-dir. If one of them is lost, move "   \
     "the other away and restore a snapshot, or remove this member and add it again"
 
-/* Read the pairing number from the WAL's mark file. Returns 0 if the file is missing or only partly
- * written. The file holds the number, followed by its complement as a check. */
+/* Read the random number that pairs the WAL with its database from the file "pairing" in the WAL
+ * directory. The file holds the number and then its bitwise complement. Returns 0 if the file is
+ * missing or only partly written. */
 static uint64_t read_mark(struct env *env, const char *path)
 {
     uint8_t record[RECORD_BYTES];
@@ -31,8 +34,9 @@ static uint64_t read_mark(struct env *env, const char *path)
     return valid ? load_u64(record) : 0;
 }
 
-/* Read the pairing number from the database, or return 0 if there is none. A number in a snapshot
- * that was installed from the leader is ignored. */
+/* Read the random number that pairs the database with its WAL, or return 0 if there is none. If the
+ * database was just received from the leader as a snapshot, its number is the leader's and is
+ * ignored. */
 static uint64_t read_row(struct storage *storage, uint64_t member)
 {
     struct slice row;
@@ -87,7 +91,8 @@ enum rc pairing_check(struct env *env, const struct datadir *dir, struct storage
     enum rc rc = check_owner(env, dir, storage, err);
     if (rc != RC_OK)
         return rc;
-    if (!datadir_has_log(dir, env->disk)) /* remove the mark file of a deleted WAL */
+    /* the WAL was deleted, so its "pairing" file is outdated */
+    if (!datadir_has_log(dir, env->disk))
         (void)disk_unlink(env->disk, path, NULL);
     store_owner(storage, &cluster, &member);
     uint64_t of_log = read_mark(env, path);
@@ -115,7 +120,7 @@ void pairing_mark_log(struct env *env, const struct datadir *dir, uint64_t numbe
         return;
     store_u64(record, number);
     store_u64(record + 8, ~number);
-    /* No sync is needed: if a power loss removes the mark file, the next start writes it again. */
+    /* No sync is needed: if the file is lost in a power failure, the next start writes it again. */
     if (disk_open(env->disk, path, DISK_CREATE, &file, NULL) == RC_OK)
         (void)file_pwrite(file, record, sizeof(record), 0);
     file_close(file);

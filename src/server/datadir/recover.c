@@ -107,8 +107,8 @@ static bool read_member(void *arg, struct slice key, struct slice value)
     return true;
 }
 
-/* Add the member's lineage to the report. It is what the member would send to its peers, but covers
- * only the entries that are applied to the database. */
+/* Add the member's lineage to the report. The lineage describes the history of the member's data
+ * (db/member/lineage.h). Here it covers only the entries that have been applied to the database. */
 static void read_lineage(struct site *s, const struct meta *meta, struct reading *r)
 {
     AUTO(buf_fini) struct buf encoded = {0};
@@ -324,8 +324,8 @@ static enum rc go_alone(struct site *s, const struct pb_recover_report *r, struc
     return rc;
 }
 
-/* Raise the revision, and mark all earlier revisions as compacted; the server deletes those rows
- * later. The index checkpoint is discarded, because it has the old revisions. */
+/* Raise the revision, and mark all earlier revisions as compacted; the server deletes their rows
+ * later. Also discard the saved copy of the key index, because it has the old revisions. */
 static enum rc bump_revision(struct site *s, uint64_t amount, struct err *err)
 {
     struct meta meta;

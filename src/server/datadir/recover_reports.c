@@ -41,16 +41,16 @@ enum rc recover_reports_read(struct slice json, struct arena *arena, struct pb_r
                    why[0] ? ": " : "", why);
 }
 
-/* Decode the report's lineage. A report from moat 0.2 has no lineage, and is treated as compatible
- * with any history. */
+/* Decode the report's lineage, which describes the history of the member's data. A report from moat
+ * 0.2 has none, and is treated as compatible with any history. */
 static struct lineage lineage_of(const struct pb_recover_report *r)
 {
     struct lineage l = {0};
     return lineage_decode(r->lineage, &l) == RC_OK ? l : (struct lineage){.unused = true};
 }
 
-/* Return true if `witness` has seen a later state of r's member than r reports, which means that
- * the member has lost data. */
+/* Return true if the member that wrote report `r` has lost data: another member, `witness`, has
+ * seen it in a later state than `r` shows. */
 static bool has_seen_more(const struct pb_recover_report *witness,
                           const struct pb_recover_report *r)
 {
@@ -130,9 +130,10 @@ static enum rc check_reports(const struct pb_recover_report *v, size_t n, struct
     return RC_OK;
 }
 
-/* Return true if electing `winner` would keep the writes of `newest`. A quorum of members restored
- * from copies can lack writes without any report showing it. If a member that cannot be elected may
- * have those writes, starting the quorum would discard them. */
+/* Return true if the member `winner` can become the leader without losing writes of `newest`, the
+ * member with the newest log. The members of a quorum may all have been restored from old copies,
+ * which none of their reports shows. Starting that quorum would then discard the writes that only
+ * `newest` has. */
 static bool election_keeps(const struct pb_recover_report *newest,
                            const struct pb_recover_report *winner, bool newest_lost)
 {

@@ -26,8 +26,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A snapshot file ends with a SHA-256 hash if its size is a multiple of this plus the hash's
- * size. */
+/* A snapshot file ends with a SHA-256 hash if its size is n * HASH_ALIGNMENT + 32 bytes. */
 #define HASH_ALIGNMENT 512
 
 static enum rc map_file(const char *path, struct slice *out, struct err *err)
@@ -168,8 +167,9 @@ static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Return true if a WAL may belong to the source file. A file that is not named "db" is an earlier
- * copy, so a WAL next to it is ignored unless --from-wal-dir is given. */
+/* Return true if the restore should look for a WAL that continues the source file. A file that is
+ * not named "db" is taken to be an earlier copy of the database. A WAL next to such a file is
+ * ignored, unless --from-wal-dir is given. */
 static bool may_have_wal(const struct restore_options *opt)
 {
     const char *slash = strrchr(opt->path, '/');
@@ -263,8 +263,8 @@ static enum rc read_store(struct filling *f, struct err *err)
 
 /* ---- Writing the new data directory ---- */
 
-/* Create a database at path, import the snapshot and store the member list. Both steps end with a
- * sync. */
+/* Create a database at `path`, import the snapshot, and store the member list. The import and the
+ * member list are each synced to disk. */
 static enum rc fill(const struct filling *f, const char *path, struct import_result *out,
                     struct err *err)
 {

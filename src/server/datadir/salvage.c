@@ -125,7 +125,8 @@ static void check_versions(struct salvage *s, struct remaining_table *t)
             report_row(s, row,
                        "the row is damaged, possibly in the key's name; the key may be missing, "
                        "outdated or no longer deleted");
-            /* The key name in a damaged row can be trusted only if the key's next version fits this
+            /* The damage may have changed the key's name, so any key could be affected. The name is
+             * trusted only if the next intact row with that name is the direct successor of this
              * row. */
             s->losses.any |=
                 !next || row->key.n == REVISION_TOMBSTONE_LEN || !can_precede(row, next->value);
@@ -165,8 +166,8 @@ static void salvage_revisions(struct salvage *s)
     int64_t last = get_number(s, META_REVISION, 1);
     for (size_t i = 0; i < t->n; i++) {
         struct remaining_row *row = &t->rows[i];
-        /* A tombstone in the old format has a checksum that does not cover its revision, so check
-         * that the revision is plausible. */
+        /* An older format stored deletions with a checksum that does not cover their revision.
+         * Damage to that revision goes unnoticed, so check that it is plausible. */
         if (row->key.n == REVISION_TOMBSTONE_LEN)
             row->damaged |= (has_marks && revision_of(row) > last) ||
                             (i > 0 && !row[-1].damaged && slice_has_prefix(row->key, row[-1].key));
@@ -198,9 +199,9 @@ static void append_revision(struct salvage *s, struct slice key, struct slice en
                                      slice_of(stored, encoded.n + STORED_CRC_LEN)});
 }
 
-/* Write the intact rows with the checksum format of imported rows, which allows gaps between
- * revisions. The newest revision must still have a row, so add a filler tombstone if that row is
- * lost. */
+/* Write the intact rows of the key table. Their checksums have the format that an import uses,
+ * because that format allows gaps between revisions. The newest revision must have a row, so if its
+ * row was lost, write the deletion of a dummy key in its place. */
 static enum rc write_revisions(struct salvage *s, struct storage *to)
 {
     const struct remaining_table *t = &s->remains->tables[TABLE_KEY];
@@ -311,7 +312,7 @@ static enum rc write_rows(struct salvage *s, struct storage *to)
             s->report,
             "doubtful: the latest writes may be missing, including deletions and revocations\n");
     for (enum table t = 0; t < TABLE_COUNT; t++)
-        if (t != TABLE_MEMBER) /* a restore creates a new cluster */
+        if (t != TABLE_MEMBER) /* skip the member list, because a restore creates a new cluster */
             salvage_table(s, t);
     put(s, TABLE_META, SLICE_LIT(META_CONF), (struct slice){0});
     salvage_revisions(s);
@@ -329,9 +330,9 @@ static struct position position_of(const struct salvage *s)
     struct position at = {.cluster_id = r->cluster_id,
                           .member_id = r->member_id,
                           .old_cluster_id = (uint64_t)get_number(s, META_RECOVERED, 0)};
-    /* The stored position is usable only if the stored revision matches the salvaged rows;
-     * otherwise, replaying the WAL would write some rows twice. A missing position is valid only
-     * for a database that has never had a commit. */
+    /* Decide whether the stored applied index can be trusted. It can if the stored revision matches
+     * the salvaged rows; otherwise, replaying the WAL from that index would write some rows twice.
+     * The index may be missing only if nothing was ever committed to the database. */
     at.known = applied.in.n > 0 ? get_number(s, META_REVISION, 0) == s->revision
                                 : !r->tables[TABLE_META].damaged && s->revision == 1;
     at.index = rd_u64(&applied);
@@ -356,7 +357,7 @@ static char *find_wal_dir(const struct salvage_source *from)
     return mem_printf("%s/wal", real);
 }
 
-/* Return why the WAL does not continue the database, or NULL. */
+/* Return the reason why the WAL cannot be replayed on top of the database, or NULL if it can. */
 static const char *find_mismatch(const struct wal_remains *wal, const struct position *at)
 {
     if (!wal->exists)

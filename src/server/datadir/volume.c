@@ -9,7 +9,8 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-/* Space for a new database: the storage layer's reserve plus room for the first data. */
+/* Disk space for a new database: what the storage layer preallocates, plus room for the first
+ * data. */
 #define DB_BYTES (STORE_ROOM_FIRST_BYTES + (8u << 20))
 
 /* Return the longest leading part of the path that exists. The caller frees the result. */
@@ -51,8 +52,8 @@ enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, st
     bool same = stat(db_dir, &one) == 0 && stat(log_dir, &other) == 0 && one.st_dev == other.st_dev;
     uint64_t db_bytes = DB_BYTES;
     uint64_t log_bytes = WAL_DISK_BYTES;
-    /* A large request size limit enlarges the database's reserve and both WAL segments from the
-     * start. */
+    /* With a large --max-request-bytes, a new database preallocates more space, and each of the two
+     * WAL segments is larger too. */
     if (request_bytes > STORE_ROOM_FIRST_BYTES / STORE_ROOM_REQUESTS) {
         uint64_t entry = min_u64(request_bytes, WAL_ENTRY_BYTES_MAX);
         db_bytes += STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES;
@@ -65,7 +66,8 @@ enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, st
 enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
 {
     uint64_t growth =
-        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES); /* growth of the reserve */
+        /* a larger database preallocates more */
+        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES);
     return check(dir, dir, DB_BYTES + growth + bytes, err);
 }
 

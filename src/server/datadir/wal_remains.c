@@ -83,7 +83,9 @@ static bool load_segment(struct cursor *c)
     return complete;
 }
 
-/* Move to the first record of a later batch. Sets *damaged if any record is skipped. */
+/* Move the cursor forward to the next record that begins a batch (a group of records that were
+ * written together). Returns false if there is none. Sets *damaged if any valid record follows,
+ * because the WAL then does not simply end here. */
 static bool find_next_batch(struct cursor *c, bool *damaged)
 {
     for (uint64_t at = c->at; at + WAL_HEAD_BYTES <= c->end; at += WAL_ALIGN) {
