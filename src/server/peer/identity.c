@@ -26,8 +26,8 @@ bool identity_is_alone(const struct peers *p)
            consensus_is_leader(member_consensus(p->opt.member));
 }
 
-/* Also require recent contact with the leader. A learner never starts an election, so its Raft
- * state would name the last leader forever. */
+/* The leader must also have been heard from recently. Raft's state is not enough: a learner never
+ * starts an election, so it would remember a dead leader forever. */
 bool identity_has_known_leader(const struct peers *p)
 {
     uint64_t leader = consensus_leader(member_consensus(p->opt.member));
@@ -70,9 +70,9 @@ enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct er
     enum rc rc = RC_OK;
     if (!claim->certificate)
         return RC_OK;
-    /* Reject an unknown member while the leader is known, because that leader announces every new
-     * member. Outgoing connections are exempt: they carry only replies to messages that were
-     * already accepted on an incoming connection. */
+    /* Reject an unknown member ID while this member has a known leader, because it learns of every
+     * new member from that leader. Outgoing connections are exempt: they carry only replies to
+     * messages that were already accepted on an incoming connection. */
     if (!claim->dialled && identity_is_stranger(p, claim->member) && identity_has_known_leader(p) &&
         !identity_is_alone(p))
         return err_set(why, RC_FOREIGN,
@@ -87,8 +87,9 @@ enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct er
     return rc;
 }
 
-/* If the check would have to wait for the files of pinned keys, the connection is closed. The
- * member's next connection can wait during its handshake. */
+/* An open connection cannot wait for the pinned keys (pins.h) to be read from disk. If that would
+ * be necessary, the check fails and the connection is closed. The peer then reconnects, and the
+ * handshake does wait. */
 bool identity_holds(struct peers *p, struct identity_claim *claim)
 {
     struct err unused = {0};

@@ -119,8 +119,9 @@ static bool has_line(const struct buf *lines, const char *line)
     return at < lines->n && memcmp(lines->p + at, line, LINE_BYTES) == 0;
 }
 
-/* Return the ID of another member for which this key is pinned, or 0. A removed member's pin is
- * ignored if `member` is known, so a member that is added again under a new ID can keep its key. */
+/* Return the ID of another member for which this key is pinned, or 0. A member that is removed and
+ * added again gets a new ID but may keep its key. The pins of removed members are therefore
+ * ignored, unless `member` is an unknown ID. */
 static uint64_t other_owner(const struct pins *s, const struct buf *lines, uint64_t member,
                             const char *line)
 {
@@ -189,19 +190,22 @@ enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *wh
         return err_set(why, RC_MALFORMED, "cannot read the public key in the peer's certificate");
     if (has_line(&s->lines[which], line))
         return RC_OK;
-    /* Wait for a read that starts after now. A running job may have read the files before the
-     * operator edited them. */
+    /* The key is not in the cached files, but the operator may have edited them. Wait until they
+     * have been read again. A job that is already running does not count, because it may have read
+     * them before the edit. */
     if (claim->reading == 0)
         claim->reading = s->readings + s->busy + 1;
     bool stranger = identity_is_stranger(p, claim->member);
-    /* An unknown member does not wait for unrelated jobs. It is checked again for every message, so
-     * having to wait would close its connection. */
+    /* A known member also waits while the worker is busy with another job. An unknown member does
+     * not: it is checked again for every message, and a check that has to wait closes an open
+     * connection. */
     if (s->readings < claim->reading || (s->busy && !stranger))
         return await_disk(s, which, "", why);
     if (s->failure.rc != RC_OK) /* a key that cannot be read or stored is not trusted */
         return err_set(why, s->failure.rc, "%s", s->failure.text);
-    /* A key that is pinned as the member's client key may also replace its server key. The operator
-     * then needs to edit only one file to allow a new key. */
+    /* Each member has one pin as a TLS client and one as a TLS server. If the key matches the
+     * client pin, let it replace the server pin too. The operator then needs to edit only one file
+     * to allow a new key. */
     if (!has_line(&s->lines[PINS_CLIENT], line) &&
         check_conflicts(s, which, claim->member, line, why) != RC_OK)
         return RC_FOREIGN;

@@ -58,7 +58,8 @@ struct probe {
     size_t next; /* index of the URL that is being tried */
     struct timer timer;
     struct io_dial *dial;
-    struct layer *bottom; /* the lowest layer, TLS or the exchange; NULL without a connection */
+    /* the connection's lowest layer (TLS, or else `exchange`); NULL if not connected */
+    struct layer *bottom;
     struct exchange exchange;
     bool decided; /* the result for the current URL is known */
     enum probe_result best;
@@ -264,8 +265,9 @@ static enum rc on_hello(struct layer *l, struct slice in)
     enum rc rc = frames_next(&r->exchange.in, &in, &message);
     if (rc == RC_AGAIN)
         return RC_OK;
-    /* Answer only probes, which offer no protocol version. A member that has already taken over
-     * from etcd sends a real hello, and will retry. */
+    /* Answer only probes, which are hello messages that offer protocol version 0. A real hello
+     * comes from a member that has already finished the switch from etcd. Close its connection;
+     * that member will retry. */
     if (rc != RC_OK || peer_hello_decode(message, &h) != RC_OK || h.newest != 0)
         return RC_CLOSED;
     bool is_own = h.cluster == r->cluster && h.to == r->self;

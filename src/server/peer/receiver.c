@@ -17,7 +17,7 @@ struct receiver {
     struct identity_claim claim;
     struct buf hello; /* the saved hello, while the identity checks are pending */
     uint64_t from;    /* the peer's member ID; 0 until its hello is accepted */
-    /* the answer to the hello was postponed, and `deadline` now limits the checks */
+    /* the hello waits for its identity checks; `deadline` is now their timeout */
     bool postponed;
     bool for_state;   /* the connection carries a snapshot */
     bool has_message; /* a message has arrived after the hello */
@@ -71,9 +71,9 @@ static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice
     return call_back(p, claim, urls, why);
 }
 
-/* Check that the connecting server is the instance that answers at the member's peer URL. If the
- * member is unreachable, also dial its announced URLs, because it may have moved while this member
- * was down. */
+/* Check that the connection comes from the server that answers at the member's peer URL, and not
+ * from a copy of its machine. If nothing answers there, also dial the URLs in the hello, because
+ * the member may have moved while this member was down. */
 static bool confirm_instance(struct receiver *i, const struct peer_hello *h)
 {
     if (peers_confirm_instance(i->peers, h->from, h->instance))
@@ -210,14 +210,17 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     a.level = own.level;
     a.instance = p->opt.instance;
     a.founding_level = own.founding;
-    /* Prove the shared history only if the hello is addressed to this member. Otherwise, a member
-     * that was replaced at this URL could stop the cluster that replaced it. */
+    /* A removed member stops at once if the answer proves, with random numbers from the Raft log,
+     * that it comes from the member's own cluster. Send that proof only if the hello is addressed
+     * to this member's ID. Otherwise a replaced member that still runs at this URL could stop the
+     * members of the cluster that replaced it. */
     if (h.to == p->opt.self)
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
     i->layer.below->wake(i->layer.below);
-    /* Close without a warning for a takeover probe (probe.h), or for a new instance whose peer URL
-     * has not answered yet. If that URL stays unreachable, the sender logs it. */
+    /* Close without a warning in two cases. The hello may be only a probe during a switch from etcd
+     * (probe.h). Or it comes from a server process that has not answered at its peer URL yet; if
+     * that URL stays unreachable, the outgoing connection logs the failure. */
     if (h.newest == 0 || (h.instance && why.rc == RC_NOT_FOUND && !peers_is_connected(p, h.from))) {
         end_connection(i);
         return RC_OK;
@@ -274,8 +277,10 @@ static bool is_for_members(struct slice message)
                              (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
 
-/* Return true if an unknown member may send this message. A single-member cluster needs no other
- * leader, so it accepts only lineage reports from an unknown member with a certificate. */
+/* Return true if an unknown member may send this message. Normally, Raft's messages are accepted,
+ * because the unknown member may be a new leader. A single-member cluster needs no other leader. If
+ * the sender has a certificate, such a cluster accepts only LINEAGE, the message with which members
+ * compare their histories. */
 static bool is_open_to_strangers(const struct receiver *i, struct slice message)
 {
     enum { LINEAGE = 70 };
@@ -305,10 +310,10 @@ static enum rc take(struct receiver *i, struct slice message)
     struct err err = {0};
     if (i->from == 0) /* a peer must send nothing else until its hello is answered */
         return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
-    /* The peer drops its responses until it has read the answer to its hello. Its first message
-     * shows that it has read the answer, so repeat this member's outstanding requests now. Call
-     * member_accepted before member_receive, because member_accepted also clears the lineage that
-     * the peer reported. */
+    /* The peer discards its responses to this member until it has read the answer to its hello. The
+     * peer's first message shows that it has read that answer, so member_accepted now repeats the
+     * outstanding requests. It must run before member_receive, because it also forgets what the
+     * peer has reported about its history. */
     if (!i->has_message && !i->for_state)
         member_accepted(i->peers->opt.member, i->from);
     i->has_message = true;
@@ -341,9 +346,9 @@ static size_t stranger_bytes(const struct receiver *i)
     return counts ? i->in.part.n + i->out.n : 0;
 }
 
-/* Limit the total memory that unknown members use, because anyone can make up any number of IDs.
- * Close other connections rather than the one that is sending, so that a connection stalled in the
- * middle of a message cannot lock out a real leader. */
+/* Limit the total memory that connections from unknown members use, because anyone can make up any
+ * number of IDs. When the limit is exceeded, keep the connection that is sending and close others.
+ * A connection that stalls in the middle of a message then cannot lock out a real leader. */
 static void limit_strangers(struct receiver *sending)
 {
     size_t bytes = stranger_bytes(sending);

@@ -72,7 +72,8 @@ static void count_disconnect(struct sender *o)
 
 static void back_off(struct sender *o, const char *why)
 {
-    o->guessing = o->guessing && o->state != SENDER_BACKOFF; /* no attempt was made */
+    /* after a backoff, no connection to the peer's last IP address was attempted */
+    o->guessing = o->guessing && o->state != SENDER_BACKOFF;
     if (!o->snapshot_send)
         count_disconnect(o);
     buf_fini(&o->out);
@@ -152,7 +153,8 @@ static void become_active(struct sender *o)
     peer_stats_of(&p->peer_stats_table, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
     snapshot_recv_reconnected(p->snapshot_recv, o->id);
-    if (identity_is_stranger(p, o->id)) /* the unknown member's hello waits for this connection */
+    /* an unknown member's incoming connection is accepted only once this one works */
+    if (identity_is_stranger(p, o->id))
         peers_review(p);
 }
 

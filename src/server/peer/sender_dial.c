@@ -90,8 +90,9 @@ void sender_set_urls(struct sender *o, const char *urls)
         sender_stop_dialling(o);
     conf_urls_fini(&o->urls);
     o->urls = next;
-    /* Retry at once, unless the peer's key was rejected. Each check of a rejected key triggers
-     * another call of this function, which would defeat the backoff. */
+    /* Retry at once, unless the peer's key was rejected and its URLs are unchanged. Every check of
+     * a rejected key leads to another call of this function, so the sender would otherwise retry
+     * without any pause. */
     if (o->state == SENDER_BACKOFF && (moved || o->trust != TRUST_DENIED))
         sender_start_timer(o, 0);
 }
@@ -106,7 +107,8 @@ void sender_follow(struct sender *o, bool moved)
         o->guessing = false;
         sender_start_timer(o, 0);
     } else if (!o->dial && moved && old && slice_is(dialled, old)) {
-        sender_hang_up(o); /* the old machine may be gone without closing the connection */
+        /* the peer has a new IP address, and its old machine may have vanished silently */
+        sender_hang_up(o);
     }
 }
 

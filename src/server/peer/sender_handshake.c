@@ -56,12 +56,13 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     o->instance = a.instance;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
-    if (o->guessing) /* the source address may now belong to another server */
+    /* this attempt dialed the peer's last known IP address, where another server may run now */
+    if (o->guessing)
         return RC_CLOSED;
     snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,
              (const char *)a.why.p);
-    /* Start scripts delete the data directory when they see this message, so only the rejected
-     * member logs it. */
+    /* Log etcd's message for a cluster ID mismatch. Some start scripts delete the data directory
+     * when they see it, so only the rejected member logs it, never the member that rejects. */
     if (slice_has_prefix(a.why, SLICE_LIT(PEER_OTHER_CLUSTER)) && strcmp(o->last_error, why) != 0)
         log_warn(o->peers->env->log,
                  "request sent was ignored by remote peer due to cluster ID mismatch",

@@ -23,7 +23,7 @@ struct step {
     bool busy;
     uint64_t goal;    /* the file offset that the current job will reach */
     uint64_t reached; /* the file offset that the last finished job reached */
-    bool full;        /* the job covers a full portion (portion_bytes) */
+    bool full;        /* the job handles at least portion_bytes bytes */
     uint64_t began_ns;
     struct err err;
 };
@@ -31,9 +31,9 @@ struct step {
 struct snapshot_recv {
     struct peers *peers;
     uint64_t from;
-    uint64_t lacked;           /* index of the last log entry that this member lacked */
+    uint64_t lacked; /* once this log index is applied, the snapshot is no longer needed */
     struct receiver *receiver; /* the connection that carries the snapshot, or NULL */
-    uint64_t number;           /* identifies the sender's database image; 0 if not known yet */
+    uint64_t number; /* the random ID that the sender gave this snapshot; 0 if not known yet */
     uint64_t size;
     struct transfer_position received;
     struct buf waiting; /* received parts that await writing, each with a length prefix */
@@ -73,8 +73,8 @@ static void note(struct step *s, enum rc rc)
                 rc == RC_NO_SPACE ? "the disk is full" : rc_text(rc));
 }
 
-/* Create the file at its full size and filled with zeros, because all-zero parts are sent without
- * data. */
+/* Create the file at its full size, filled with zeros. For a block of the snapshot that contains
+ * only zeros, the sender sends no data, so that block is never written. */
 static enum rc make_file(struct snapshot_recv *f)
 {
     enum rc rc = disk_open(f->peers->env->disk, f->path, DISK_CREATE, &f->file, NULL);
@@ -177,9 +177,9 @@ static bool has_failed_before(const struct peers *p)
     return p->backoff_until_ns > 0;
 }
 
-/* Ask the other members to keep their logs, because any of them may be the leader when the snapshot
- * is installed. Skip this after a failure to store a snapshot: repeated failures must not make
- * every member's log grow. */
+/* Ask all other members not to trim their Raft logs. This member will need the entries after the
+ * snapshot, and any of them may be the leader by then. Skip this if storing a snapshot has failed
+ * before, because repeated failures must not make every member's log grow. */
 static void ask_to_keep_logs(const struct snapshot_recv *f)
 {
     const struct peers *p = f->peers;
@@ -241,8 +241,9 @@ static void give_up_for_good(struct snapshot_recv *f, const char *why)
     snapshot_recv_close(f);
 }
 
-/* Finish a worker job. Returns false if the job failed. The next request is then delayed with
- * exponential backoff, because each attempt makes the leader send the whole snapshot. */
+/* Finish a worker job. Returns false if the job failed. After a failure, the next snapshot request
+ * is delayed with exponential backoff, because each attempt makes the leader send the whole
+ * snapshot. */
 static bool end_step(struct step *s)
 {
     struct peers *p = s->snapshot_recv->peers;
@@ -323,8 +324,9 @@ static void on_removed(struct job *job)
     free(f);
 }
 
-/* Return true if enough has been received to start a write. All-zero parts carry no data but count
- * towards the flow control window, so the offset is checked as well. */
+/* Return true if enough has been received to start a write. Also check how far the file offset has
+ * advanced: blocks of zeros arrive without data and do not fill the buffer, but they do use up the
+ * sender's flow control window. */
 static bool has_portion(const struct snapshot_recv *f)
 {
     return f->waiting.n >= f->portion_bytes || f->received.at == f->size ||
@@ -345,8 +347,8 @@ static void write_more(struct snapshot_recv *f)
         submit(&f->writing, write_portion, on_written);
 }
 
-/* Start the next sync and write. Writing stays at most one portion ahead of syncing, because a sync
- * flushes everything that has been written. */
+/* Start the next sync and the next write. Only one write may run ahead of the sync. A sync flushes
+ * everything that has been written, so more writes would make it slow. */
 static void store_more(struct snapshot_recv *f)
 {
     if (f->writing.busy)
@@ -376,8 +378,9 @@ static void resume_receiving(struct snapshot_recv *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
-/* Return true if the peer that sends its database for a repair has failed. During a repair, no
- * offer from a leader would replace that peer. */
+/* Return true if the peer from which this member fetches a database for a repair has failed. A
+ * repair needs this check. In an ordinary transfer, a new leader's offer of a snapshot replaces a
+ * failed sender. */
 static bool has_source_failed(struct snapshot_recv *f)
 {
     struct peers *p = f->peers;

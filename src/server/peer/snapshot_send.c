@@ -13,14 +13,15 @@
 
 #define BATCH_BYTES  ((size_t)8 * TRANSFER_PART_BYTES)
 #define VERIFY_BYTES (8u << 20)
-/* The rate limiter may make up for a delay of at most this long. */
+/* If a send is late by at most this much, the following sends may go faster to keep the average
+ * rate. */
 #define LATE_NS (20 * (uint64_t)NS_PER_MS)
 
 /* The state of the transfer on the current connection. */
 enum send_state {
-    SEND_OPENING, /* the image is being opened and verified; no connection yet */
+    SEND_OPENING, /* the database snapshot is being opened and verified; no connection yet */
     SEND_WAITING, /* waiting for the follower to report how much it has received */
-    SEND_SEEKING, /* the follower's offset is known; discard the parts read earlier */
+    SEND_SEEKING, /* the follower has reported where to resume; discard the data read earlier */
     SEND_ACTIVE,
 };
 
@@ -28,10 +29,10 @@ struct snapshot_send {
     struct list link; /* node in peers.snapshot_sends */
     struct peers *peers;
     uint64_t to;
-    uint64_t number; /* random number that identifies the image */
+    uint64_t number; /* random ID of this snapshot */
     struct sender *sender;
     enum send_state state;
-    bool used; /* the follower has acknowledged this image */
+    bool used; /* the follower has acknowledged this snapshot */
     struct transfer_position wanted;
     uint64_t durable; /* bytes that the follower has synced to disk */
     uint64_t next_ns; /* earliest time for the next send under the rate limit */
@@ -71,7 +72,7 @@ static void end_transfer(struct snapshot_send *s)
 }
 
 /* Keep the Raft log from being trimmed, because the follower will need the entries that follow the
- * image. */
+ * snapshot. */
 static void keep_log(struct peers *p, uint64_t to, uint64_t image_bytes)
 {
     uint64_t ms = SNAPSHOT_SEND_IDLE_MS + image_bytes / SNAPSHOT_INSTALL_BYTES_PER_MS;
@@ -86,8 +87,8 @@ static void extend_idle_timeout(struct snapshot_send *s)
 
 /* ---- Functions that run in a worker thread ---- */
 
-/* Open the image and verify it, because older receivers do not verify it themselves. RC_AGAIN in
- * s->rc means that the job must run again to continue. */
+/* Open a snapshot of the database and verify it, because older releases do not verify a snapshot
+ * that they receive. RC_AGAIN in s->rc means that the job must run again to continue. */
 static void open_image(struct job *job)
 {
     struct snapshot_send *s = CONTAINER_OF(job, struct snapshot_send, job);
@@ -108,7 +109,7 @@ static enum rc read_part(struct snapshot_send *s)
     enum rc rc = s->peers->opt.images->read(s->image, s->next.at, n, bytes);
     if (rc != RC_OK)
         return rc;
-    /* An all-zero part, such as free pages, is sent without its data. */
+    /* If the block contains only zeros, as free pages do, send just its header. */
     if (bytes[0] == 0 && memcmp(bytes, bytes + 1, n - 1) == 0)
         s->out.n -= n;
     s->next.at += n;
@@ -242,7 +243,7 @@ enum rc snapshot_send_requested(struct peers *p, uint64_t from, struct slice mes
     struct snapshot_send *s = find_transfer(p, from);
     if (s && (s->number == number || !s->used))
         return RC_OK;
-    if (s) /* the follower is starting over, so send it a fresh image */
+    if (s) /* the follower is starting over, so send it a fresh snapshot */
         end_transfer(s);
     begin(p, from);
     return RC_OK;
