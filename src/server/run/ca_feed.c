@@ -59,14 +59,15 @@ static enum rc apply_issuer(struct ca_feed *f)
                                        .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
                                        .is_revoked = is_revoked,
                                        .arg = f->revocations->feeds[REVOCATIONS_PEERS].config->tls};
-    /* Install the SSH certificate first. A CA rotation treats a member's new issuer as proof that
-     * the member also has its new SSH certificate. */
+    /* Install the member's SSH certificate before its issuer (its own intermediate CA). During a CA
+     * rotation, a member that uses its new issuer is assumed to have its new SSH certificate
+     * too. */
     enum rc rc = route_files_follow(offer.dir, offer.issuers, &f->err);
     return rc == RC_OK ? issuer_adopt(&offer, &f->err) : rc;
 }
 
-/* Save the sealed copy of the CA if it is newer than the stored copy. A stored copy that is
- * damaged, or sealed to a recovery key that was replaced, counts as missing. */
+/* Save the encrypted copy of the CA's keys from the cluster to a file, if it is newer than that
+ * file. A file that is damaged, or encrypted for an outdated recovery key, counts as missing. */
 static enum rc apply_sealed(struct ca_feed *f)
 {
     const char *path = sealed_path(f);
@@ -105,8 +106,8 @@ static void schedule_check(struct ca_feed *f)
         env_after(f->revocations->env, &f->check, REVOCATIONS_DELAY_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Report whether the CA's attendant is alive. Its heartbeat key counts only if it has a lease,
- * because a key without a lease never expires. */
+/* Report whether the CA's service (`moat pki attend`) is alive. Its heartbeat key counts only if it
+ * has a lease, because a key without a lease never expires. */
 static bool is_attended(const struct ca_feed *f)
 {
     struct pb_key_value pair = {0};
@@ -136,7 +137,7 @@ static void on_applied(struct job *job)
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {
-        /* Each attempt copies all values, so the retry delay grows with their number. */
+        /* Each attempt copies the values of all keys involved, so wait longer if there are many. */
         k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
         warn(env, k, f->err.text);
     } else if (f->subject == CA_FEED_SEALED) {
@@ -145,8 +146,8 @@ static void on_applied(struct job *job)
         const struct tls_config *clients = f->revocations->feeds[REVOCATIONS_CLIENTS].config;
         if (clients && f->subject == CA_FEED_TRUST)
             tls_set_drain(clients->tls, http_conn_drain);
-        /* Rescan after RC_END too, because `moat join --trust` may have installed the trust
-         * bundle. */
+        /* Process the revocation lists again, even if this job had nothing to change (RC_END).
+         * `moat join --trust` may have installed the new list of trusted CAs already. */
         revocations_rescan(f->revocations);
     }
     arena_fini(&f->arena);
@@ -155,7 +156,7 @@ static void on_applied(struct job *job)
     schedule_check(f);
 }
 
-/* Returns the size of the value. */
+/* Copy the key's value for the worker thread, and return its size. */
 static size_t copy_value(struct ca_feed *f, const char *key)
 {
     struct pb_key_value pair = {0};
@@ -194,8 +195,9 @@ static void check_subject(struct ca_feed *f)
     worker_submit(env->workers, QUEUE_FILES, &f->job);
 }
 
-/* Check the subjects in round-robin order, so that a key that keeps changing does not delay the
- * others. A new issuer is applied only after the revocation lists that arrived with it. */
+/* Look for new values of the keys that the CA publishes. Check them in round-robin order, so that a
+ * key that keeps changing does not delay the others. A new intermediate CA for this member is
+ * installed only after the revocation lists that arrived with it. */
 static void on_check(struct timer *t)
 {
     struct ca_feed *f = CONTAINER_OF(t, struct ca_feed, check);

@@ -70,8 +70,8 @@ static void log_members(struct cluster_log *c, const struct members *ms)
         if (!members_find(ms, c->members[i].id))
             log_change(c, "removed member", "removed-remote-peer-id", HEX64(c->members[i].id),
                        "removed-remote-peer-urls", STR(c->members[i].urls));
-    /* A single-member cluster stores its own member only at the first membership change. Do not log
-     * that member as "added". */
+    /* A single-member cluster has no stored member list until its first membership change. This
+     * member then appears in the list, but must not be logged as "added". */
     bool alone = c->members_n == 0 && consensus_address(member_consensus(c->member), self(c)) &&
                  consensus_quorum(member_consensus(c->member)).voters == 1;
     for (size_t i = 0; i < ms->n; i++)
@@ -208,7 +208,8 @@ void cluster_log_follow(struct cluster_log *c, struct member *member, struct log
         remember_members(c, ms);
     else
         log_members(c, ms);
-    /* A reopened member has not heard from the leader yet. Do not log that as a lost leader. */
+    /* After reopening its database, the member has not heard from the leader yet. Do not log that
+     * as a lost leader. */
     c->leader = 0;
     c->why_lost = first ? NULL : "this member has replaced its database";
     c->term = consensus_term(member_consensus(member));

@@ -13,9 +13,9 @@
 
 /* ---- The data directory belongs to another member ---- */
 
-/* Refuse a data directory that belongs to another member. Both the name and the peer URLs must
- * differ from the flags, because a member that has moved to the address of a former member keeps
- * its name. */
+/* Refuse a data directory that belongs to another member. That is the case only if both the stored
+ * name and the stored peer URLs differ from the flags. Different URLs alone are not enough, because
+ * the member may have moved to the address of a former member. */
 static enum rc check_member(const struct conf *conf, const struct members *ms,
                             const struct pb_member *self, struct err *err)
 {
@@ -63,10 +63,11 @@ static bool fits_flags(const struct conf *conf, const struct members *ms,
            (conf->initial_cluster_state == CONF_CLUSTER_EXISTING || member == self->id);
 }
 
-/* End the search if the response comes from this member's own cluster, or from a working cluster
- * that has a member with this server's peer URLs. A cluster counts as working if two members have
- * client URLs: a server always reports its own URLs, but publishing those of a second member
- * required a quorum. */
+/* Return true if this response settles which cluster is running, so that no further server needs to
+ * be asked. It must come from this member's own cluster, or from a working cluster that lists this
+ * server's peer URLs. A cluster counts as working if at least two members have client URLs. A
+ * server always reports its own client URLs, but it knows another member's only after a quorum has
+ * committed them. */
 static bool is_decisive(void *arg, const struct remote_members *r)
 {
     const struct first_start *f = arg;
@@ -107,8 +108,9 @@ static bool is_single(const struct first_start *f, struct member *m)
            servers[0].id == f->id->member_id;
 }
 
-/* The message does not recommend `member add`: if the new member fails to join, the only server
- * that has the data loses its quorum. */
+/* Log that this server runs alone although its flags describe a larger cluster. The message does
+ * not recommend `member add`: if the new member failed to join, the only server that has the data
+ * would lose its quorum. */
 static void log_single(const struct first_start *f, struct slice other_urls)
 {
     AUTO(mem_free_at)
@@ -126,10 +128,10 @@ static void log_single(const struct first_start *f, struct slice other_urls)
     log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
 }
 
-/* Handle a connection from another cluster. Report a split only if the peer's cluster ID and target
- * member ID are the ones that this server's flags produce. A match means that the peer's cluster
- * was bootstrapped with the same flags: a member that is added later gets its IDs from the cluster
- * that it joins. */
+/* A member of another cluster has connected. Check whether that is the cluster that this server's
+ * flags describe, which was then bootstrapped without this server. If so, the peer's cluster ID and
+ * the member ID that it wants to reach equal the IDs computed from the flags. A cluster that has
+ * added this server later would use other IDs. */
 static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
 {
     struct first_start *f = arg;
@@ -179,8 +181,8 @@ static bool expects_others(const struct first_start *f)
     struct identity configured;
     if (!conf_discovers(conf) || conf->member_count > 1)
         return conf->member_count > 1;
-    /* Discovery may have found a single-member cluster. In that case, the stored member ID equals
-     * the ID that the flags produce. */
+    /* With discovery, the flags do not show the size of the cluster. If discovery found only this
+     * member, the stored member ID equals the ID computed from the flags. */
     identity_of_flags(conf, &configured);
     identity_fini(&configured);
     return configured.member_id != f->id->member_id;
@@ -194,7 +196,8 @@ enum rc conflict_check(struct first_start *f, struct member *m, struct err *err)
     if (conf->force_new_cluster)
         return RC_OK;
     bool single = is_single(f, m);
-    /* A cluster that has shrunk to one member usually still has its old configuration. */
+    /* Do not report a cluster that has shrunk to one member. Its flags usually still list the
+     * removed members. */
     if (single && ms->removed_n == 0 && expects_others(f))
         report_single(f);
     if (single || !self)

@@ -23,7 +23,8 @@
 
 /* ---- Event loop ---- */
 
-/* Other programs wait for these log lines, so log each line only once, and only when it is true. */
+/* Log that the server is ready. Other programs wait for these log lines, so log each line only
+ * once, and only when it is true. */
 void server_announce(struct server *s)
 {
     if ((s->published && s->ready) || member_service(s->open.member) != MEMBER_SERVES_ALL)
@@ -112,7 +113,8 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
     if (rc != RC_OK)
         return rc;
     store_owner(s->open.storage, &id->cluster, &id->member);
-    if (s->switching.dir) /* the first start after the switch pairs the database with its WAL */
+    /* during a switch from etcd, skip the check that the WAL belongs to this database */
+    if (s->switching.dir)
         return RC_OK;
     return pairing_check(s->env, &s->dir, s->open.storage, &s->open.pairing, err);
 }
@@ -120,7 +122,8 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 {
     struct server *s = arg;
-    /* from now on the member has timers, so do not yield to the loop */
+    /* Stop running the event loop between database rows, as was done while loading. From now on,
+     * that would fire the member's timers in the middle of a read. */
     store_on_row(s->open.storage, NULL, NULL);
     /* Loading the revisions made their pages resident. Release that memory. */
     if (rc == RC_OK && !s->conf->memory_mlock)
@@ -288,7 +291,7 @@ static enum rc open_with_database(struct server *s, bool reconciles, struct err 
         rc = tls_config_begin(&s->clients, err);
     if (rc == RC_OK)
         rc = switching_start(s, err);
-    if (rc == RC_OK) /* switching_start may have opened the WAL */
+    if (rc == RC_OK) /* must come after switching_start, which may open the WAL */
         rc = audit_log_opened(s->audit, s->open.member, err);
     if (rc != RC_OK)
         return rc;
@@ -387,7 +390,8 @@ enum rc server_open(struct server *s, const struct life_step *step, struct err *
         return open_for_repair(s, step->reconciles, err);
     bool installed = s->open.storage;
     enum rc rc = open_with_database(s, step->reconciles, err);
-    http_conns_shutdown(&s->conns); /* close the connections that s->installing has served */
+    /* these connections were only told that a snapshot is being installed */
+    http_conns_shutdown(&s->conns);
     if (rc == RC_OK && installed)
         log_info(s->env->log, "server.state_installed", "revision",
                  I64(kv_revision(state_kv(member_state(s->open.member)))), "what",
@@ -403,7 +407,7 @@ void server_disconnect(struct server *s)
     switching_disconnect(&s->switching);
     peers_free(s->peer_transport.peers);
     s->peer_transport.peers = NULL; /* the member's callbacks may still try to send */
-    io_loop_close_conns(s->loop);   /* a client that was waiting for a lock deletes its key now */
+    io_loop_close_conns(s->loop);   /* cancels the waiting Lock calls, which delete their keys */
     resident_end(&s->open.resident);
     revocations_pause(&s->revocations);
 }
@@ -422,7 +426,8 @@ void server_close(struct server *s, const struct life_step *step)
     switching_release_member(&s->switching);
     member_free(s->open.member);
     s->conns.muted = false;
-    bool installs = step->action == LIFE_INSTALL; /* replace_store then closes the database */
+    /* for a snapshot installation, replace_store closes the database later */
+    bool installs = step->action == LIFE_INSTALL;
     if (!installs)
         storage_close(s->open.storage);
     s->open = (struct open_member){.storage = installs ? s->open.storage : NULL};

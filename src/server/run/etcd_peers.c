@@ -8,9 +8,9 @@
 #define ASK_MS            3000
 #define VERSION_BYTES_MAX 4096
 
-/* Report whether etcd is listening at a peer URL. An import has no peer certificate, so the request
- * always uses plain HTTP. On a TLS port, etcd then closes the connection, whereas moat responds
- * with an error. */
+/* Report whether etcd is listening at a peer URL. `moat import` has no peer certificate, so the
+ * request always uses plain HTTP. That also works for a TLS port: etcd closes the connection,
+ * whereas moat responds with an error. */
 static bool is_etcd(struct blocking_loop *loop, struct slice url)
 {
     const struct fetch_request_options opt = {"GET", SLICE_INIT("/version"),

@@ -32,8 +32,9 @@ static void on_reviewed(struct job *job)
         api_examined(e->services->api, &report);
 }
 
-/* Start reviewing the settings and files on a worker thread. A cluster that has shrunk to one
- * member does not count as `alone`, because it usually still has its old configuration. */
+/* Start reviewing the settings and files on a worker thread. `alone` is set only if the cluster has
+ * never had a second member. A cluster that has shrunk to one member usually still has flags that
+ * list the others, which is not a mistake. */
 static void begin(struct api_examiner *api)
 {
     struct examiner *e = CONTAINER_OF(api, struct examiner, api);
@@ -68,9 +69,10 @@ static bool describe_tls(const struct examiner *e, const struct tls_refusal *r,
     return *r->why && is_recent(e, r->at_ns, out);
 }
 
-/* Guess whether the refused TLS handshake `r` came from member `m`. A failed handshake reveals no
- * member ID. Clients and scanners also connect from members' addresses, so the certificate must
- * contain host names or addresses to count as a member's. */
+/* Guess whether the refused TLS handshake `r` came from member `m`, since a failed handshake
+ * reveals no member ID. A matching source address is not enough, because clients and scanners also
+ * run on members' machines. The certificate must also contain host names or IP addresses, as a
+ * member's does. */
 static bool comes_from(const struct tls_refusal *r, const struct pb_member *m)
 {
     AUTO(mem_free_at) char *urls = address_join(m->peer_urls, m->peer_urls_n);
@@ -91,8 +93,8 @@ static bool comes_from(const struct tls_refusal *r, const struct pb_member *m)
     return false;
 }
 
-/* Find a recent refused connection from this peer. If the refusal is entry i of the list of TLS
- * errors, set bit i in *taken. */
+/* Find a connection from this peer that was refused recently. If it is found at index i of the
+ * recent TLS errors, set bit i in *taken. */
 static bool find_refusal(const struct examiner *e, const struct peers_link *link,
                          const struct pb_member *m, unsigned *taken, struct pb_peer_refusal *out)
 {

@@ -79,7 +79,9 @@ static bool has_stored_ids(const struct first_start *f)
 static enum rc plan_restored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
-    if (f->undiscovered) { /* SRV records can be read again, but a discovery token may be used up */
+    /* Discovery has not run yet. Run it only for SRV records, because a discovery token may be used
+     * up. */
+    if (f->undiscovered) {
         f->plan = *conf->discovery.domain && !joins(conf) ? FIRST_START_ADOPT : FIRST_START_OPEN;
         return RC_OK;
     }
@@ -92,8 +94,8 @@ static enum rc plan_restored(struct first_start *f, struct err *err)
     return rc;
 }
 
-/* Plan the start for a single server that already ran before it was configured, typically because
- * its package started it. */
+/* Plan the start when the data directory holds an unused single-member cluster. Typically,
+ * installing the package started the server before the operator had configured it. */
 static enum rc plan_single(struct first_start *f, struct err *err)
 {
     struct err why = {0};
@@ -105,7 +107,7 @@ static enum rc plan_single(struct first_start *f, struct err *err)
     enum rc rc = check_with_cluster(f, &why);
     if (rc == RC_OK)
         f->plan = FIRST_START_REPLACE;
-    /* If the stored member is the configured member and there is no cluster to join, keep running
+    /* If there is no cluster to join and the flags produce the stored member ID, keep running
      * alone. The other members may be added later. */
     if (rc == RC_OK || (same_member && rc != RC_FOREIGN && rc != RC_CANCELED))
         return RC_OK;
@@ -113,8 +115,8 @@ static enum rc plan_single(struct first_start *f, struct err *err)
 }
 
 /* Plan the start for a member that has never reached its cluster, perhaps because its flags were
- * wrong. Such a member has promised nothing to other members, so it can safely adopt the identity
- * that a running cluster confirms. */
+ * wrong. Such a member has neither voted for another member nor acknowledged entries. It can
+ * therefore safely take the IDs that a running cluster has for it. */
 static enum rc plan_isolated(struct first_start *f, struct err *err)
 {
     enum join_outcome outcome;
@@ -128,8 +130,8 @@ static enum rc plan_isolated(struct first_start *f, struct err *err)
         f->plan = FIRST_START_REPLACE;
         join_if_added(f, outcome);
     } else if (f->inspection.empty_log && !founded_so) {
-        /* The member was about to join an existing cluster. It must not bootstrap a new cluster
-         * with that cluster's IDs. */
+        /* The stored IDs do not come from the flags, so an earlier start was about to join an
+         * existing cluster. Do not bootstrap a new cluster with that cluster's IDs. */
         f->conf->initial_cluster_state = CONF_CLUSTER_EXISTING;
     }
     return RC_OK;
@@ -143,8 +145,8 @@ static enum rc plan_stored(struct first_start *f, struct err *err)
     bool alone = conf->force_new_cluster || (conf->member_count < 2 && !f->undiscovered);
     if (alone && datadir_has_log(f->dir, f->env->disk))
         return RC_OK;
-    /* Restored data has no WAL yet, and first_start_prepare always needs the inspection of such
-     * data. */
+    /* Without a WAL, the data may have just been restored. Inspect it even if this member runs
+     * alone, because first_start_prepare needs the result. */
     if (inspect_open(&f->inspection, f->env, f->dir, f->dir->db, &unused) != RC_OK || alone)
         return RC_OK;
     if (s->unowned)
@@ -224,9 +226,9 @@ enum rc first_start_prepare(struct first_start *f, struct err *err)
     }
     if (rc == RC_OK && f->plan == FIRST_START_REPLACE)
         rc = replace(f, err);
-    /* Store the member list now, because opening the database assigns its owner. An earlier start
-     * may have crashed and left a member list behind, so replace the list even if this member will
-     * run alone. */
+    /* The database was restored without a member ID, and opening it will assign one. Store the
+     * member list before that. Do so even if this member will run alone, to overwrite a list that a
+     * crashed earlier start may have left. */
     if (rc == RC_OK && f->inspection.unowned)
         rc = bootstrap_store_members(f->plan == FIRST_START_ADOPT ? f->conf : NULL,
                                      f->inspection.storage, err);

@@ -16,7 +16,9 @@
 struct starter {
     const struct conf *conf;
     const struct identity *id;
-    bool single; /* this server is an unused single-member cluster, as started by its package */
+    /* this server's data is an unused single-member cluster, typically from the package's first
+     * start */
+    bool single;
     const struct remote_members *awaited; /* the response that made this server wait */
 };
 
@@ -62,8 +64,9 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
                              struct identity *id, struct err *err)
 {
     bool matched[CONF_MEMBERS_MAX] = {0};
-    /* Members are added one at a time, so with --initial-cluster-state=new the flags may list
-     * members that have not been added yet. */
+    /* With --initial-cluster-state=new, a member that was added later may have flags that list all
+     * planned members. Members are added one at a time, so the cluster need not have all of them
+     * yet. */
     const struct pb_member *self = find_self(&(struct starter){conf, id}, r);
     bool grows = conf->initial_cluster_state == CONF_CLUSTER_NEW && self && !has_run(self) &&
                  self->id != id->member_id;
@@ -105,9 +108,9 @@ static bool lists_starter(void *arg, const struct remote_members *r)
     return r->cluster == s->cluster && find_self(s->starter, r);
 }
 
-/* A follower may not have applied `member add` yet, but the member that handled the command has.
- * Replace r with a response from the same cluster that lists this member, if any server sends
- * one. */
+/* The response `r` does not list this server, perhaps because it came from a follower that has not
+ * applied `member add` yet. Ask the other members of that cluster. If one of them lists this
+ * server, replace `r` with its response. */
 static void ask_other_members(const struct starter *s, struct tls *tls, struct remote_members *r)
 {
     struct listing listing = {s, r->cluster};
@@ -172,7 +175,8 @@ static bool has_same_token(const struct conf *conf, const struct remote_members 
     bool same = find_id(r, ids_member(&url, 1, conf_cluster_token(conf)));
     for (size_t i = 0; i < conf->member_count; i++)
         same = same || find_id(r, configured[i].id);
-    for (size_t i = 0; i < r->n; i++) { /* the flags may list a founder by another URL */
+    /* a founding member's URL in the flags may differ from the one in its ID */
+    for (size_t i = 0; i < r->n; i++) {
         url = r->v[i].peer_urls_n > 0 ? arena_string(&arena, r->v[i].peer_urls[0]) : "";
         same = same || r->v[i].id == ids_member(&url, 1, conf_cluster_token(conf));
     }
@@ -226,20 +230,23 @@ static bool prevents_founding(void *arg, const struct remote_members *r)
     const struct starter *s = arg;
     if (find_self(s, r))
         return was_added(s, r) && concerns_founder(arg, r);
-    /* it bootstraps the same cluster */
+    /* Do not wait for a server that is bootstrapping the same cluster. moat 0.2 may list only
+     * itself at that stage. */
     if (r->may_be_partial && r->n == 1 && r->cluster == s->id->cluster_id)
         return false;
-    /* Once the membership has changed, the IDs cannot prove that the cluster has another token. */
+    /* The cluster's membership has changed, so its member IDs may no longer reveal its cluster
+     * token. It may be the configured cluster, so wait to be added. */
     if (!has_only_founders(r))
         return true;
-    /* Unused single servers are restarted one by one with the cluster's configuration, so they must
-     * not wait for each other. */
+    /* Both servers may be unused single-member clusters, which the operator restarts one by one
+     * with the real configuration. They must not wait for each other. */
     bool both_unused = s->single && r->n == 1 && !r->has_keys;
     return has_same_token(s->conf, r) && !both_unused;
 }
 
-/* Report whether the wait can end: the awaited server has restarted as part of the configured
- * cluster, or now lists this server as a member that has not run yet. */
+/* Report whether this server can stop waiting to be added, and bootstrap the cluster. That requires
+ * the server that caused the wait to be in the configured cluster now. It must have restarted into
+ * that cluster, or list this server as a member that has not run yet. */
 static bool permits_founding(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
@@ -294,7 +301,8 @@ static bool conflicts_with_restored(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
     const struct pb_member *self = find_self(s, r);
-    if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING) /* this server would run alone */
+    /* with this flag, restored data starts a single-member cluster */
+    if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
         return self || r->cluster == s->id->cluster_id;
     if (r->cluster == s->id->cluster_id)
         return !self || has_run(self);

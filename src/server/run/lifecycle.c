@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#define REMOVED_MS 500u /* time to answer the client that removed this member */
+#define REMOVED_MS 500u /* delay before stopping, to answer the client that removed this member */
 
 /* ---- Events ---- */
 
@@ -58,10 +58,12 @@ void server_fail(void *arg, enum rc rc, const char *sentence)
     note_failure(s, rc);
     if (next_step(s).action == LIFE_EXIT)
         log_error(s->env->log, "server.stopping", "why", STR(sentence));
-    io_loop_stop(s->loop); /* even during a step, because no further write is safe */
+    /* stop even in the middle of a lifecycle step, because no further write is safe */
+    io_loop_stop(s->loop);
 }
 
-/* Copy the damage description now, because the member may be closing and about to be freed. */
+/* The member has found its database damaged. Copy its description of the damage now, because the
+ * member may be freed before the description is used. */
 void server_on_damage(void *arg, bool midway)
 {
     struct server *s = arg;
@@ -141,13 +143,14 @@ static void drain_clients(struct server *s)
     switching_flush(s);
 }
 
-/* Do the work that needs the open member, before the step closes it. */
+/* Do the parts of a lifecycle step that need the member, before the step closes the member. */
 static void prepare(struct server *s, const struct life_step *step)
 {
     bool exits = step->action == LIFE_EXIT;
     if (step->action == LIFE_REPAIR)
         repair_begin(&s->repair, s->open.storage, s->damage);
-    if (step->action == LIFE_LEAVE) /* a member that failed to open has not reported its IDs */
+    /* tell the reconciler the member's IDs, which it lacks if opening the member failed */
+    if (step->action == LIFE_LEAVE)
         reconciler_set_member(&s->reconciling.reconciler, s->open.member);
     if (step->close != LIFE_CLOSE_NONE && s->events.pending & LIFE_DAMAGED && !exits)
         s->conns.muted = true;

@@ -5,8 +5,9 @@
 
 #define REPAIR_IDLE_MS 200u
 
-/* Create the HTTP layer for a connection. During a repair, or while the server has no member, make
- * gRPC clients use other endpoints, because etcd's client does not retry a failed write. */
+/* Create the HTTP layer for a connection. During a repair, or while the server waits to join a
+ * cluster, requests would fail. Make gRPC clients use other endpoints then, because etcd's client
+ * does not retry a failed write. */
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {

@@ -1,5 +1,6 @@
-/* With --members-file, one server process can run several members, one after another. This file
- * implements the lifecycle actions that adopt a member and leave it. */
+/* With --members-file, a server process can join a cluster, be removed, and join again under a new
+ * member ID, all without a restart. This file implements the lifecycle actions for joining and
+ * leaving. */
 #include "core/base/mem.h"
 #include "core/env/metrics.h"
 #include "core/os/clock.h"
@@ -15,8 +16,9 @@
 
 /* ---- Opening ---- */
 
-/* Set the member's identity from the reconciler. cluster_to_join is 0 for a new cluster. Data that
- * was restored without member flags also gets its identity here. */
+/* Set the member ID and the peer URL from the reconciler, which follows the members file.
+ * cluster_to_join is 0 for a new cluster. Data that was restored without peer URLs or a cluster
+ * token also gets its identity here. */
 static void take_identity(struct server *s, uint64_t cluster_to_join)
 {
     const struct reconciler *r = &s->reconciling.reconciler;
@@ -28,8 +30,9 @@ static void take_identity(struct server *s, uint64_t cluster_to_join)
     s->conf->initial_cluster_state = cluster_to_join ? CONF_CLUSTER_EXISTING : CONF_CLUSTER_NEW;
 }
 
-/* Set the identity for existing data. If a crash has left an empty WAL, only the member that
- * created the cluster may write the initial entries. */
+/* Set the identity for a data directory that already has data. A crash during the first start may
+ * have left the WAL empty. In that case, only the member that created the cluster may bootstrap it
+ * again. */
 static void take_stored_identity(struct server *s)
 {
     const struct inspection *found = &s->first_start.inspection;
@@ -44,9 +47,10 @@ static bool has_url(const struct identity *id, const char *url)
                          url);
 }
 
-/* Report whether the stored data belongs to this server. A copy of another member's volume must not
- * vote as that member. The flags can also identify the member, so that a mistake in the members
- * file does not stop the right member. */
+/* Report whether the stored data belongs to this server, because a server with a copy of another
+ * member's volume must not vote as that member. `listed` is this server's URL in the members file.
+ * If the data does not match it, a match with the flags is enough, so that a mistake in that file
+ * does not stop the right member. */
 static bool is_own_data(const struct server *s, const char *listed)
 {
     const struct pb_member *self =
@@ -64,7 +68,7 @@ enum rc membership_check(struct server *s, struct err *err)
     const char *listed = members_file_url(&r->file, r->name);
     reconciler_set_member(r, s->open.member);
     reconciling_resume(&s->reconciling);
-    /* a repair has no stored URL to check */
+    /* during a repair, there is no stored peer URL to compare with */
     if (s->state == LIFE_REPAIRING || is_own_data(s, listed))
         return RC_OK;
     return err_set(err, RC_FOREIGN,

@@ -103,8 +103,8 @@ static struct layer *on_known(void *arg, bool member)
     struct peer_transport *o = c->peer_transport;
     if (member && !o->peers) /* the peer layer is closed; the member will reconnect */
         return o->serve_probe ? o->serve_probe(o->arg) : NULL;
-    /* This direction carries only lease renewals and no log entries, so it can retransmit
-     * quickly. */
+    /* On an incoming connection, this member sends no log entries, only small messages such as
+     * lease renewals. TCP may therefore retransmit them more often. */
     if (member && c->peer.conn)
         io_conn_limit_backoff(c->peer.conn);
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)

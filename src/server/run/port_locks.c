@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define LOCK_WAIT_MS 3000u /* each SSH login holds the lock briefly */
+#define LOCK_WAIT_MS 3000u /* sshd's check of each login holds the lock briefly */
 
 static bool is_held(const struct port_locks *locks, uint16_t port)
 {
@@ -25,9 +25,9 @@ static bool demands_certificate(const struct listening *at)
     return at->tls && !at->mixed && text_is_set(at->tls->opt.tls.cacert);
 }
 
-/* Lock the file for one port. Fail if the port does not require mutual TLS. Only leaving the file
- * unlocked would not be safe, because an SSH session keeps the permissions that it got before the
- * server was restarted. */
+/* Lock the file that permits sshd to forward connections to one port. If the port does not require
+ * mutual TLS, fail. Running with the file unlocked would not be safe: an SSH session from before
+ * the server's restart could still reach the port. */
 static enum rc take_one(struct port_locks *locks, const char *pki, const struct listening *at,
                         struct err *err)
 {

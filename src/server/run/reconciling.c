@@ -37,8 +37,9 @@ static void on_read_due(struct timer *t)
 
 /* ---- Steps ---- */
 
-/* Log why the reconciler is waiting. The reason changes quickly while the cluster makes progress,
- * so log a new reason only if two samples in a row show it. */
+/* Log why the server cannot yet bring the cluster in line with the members file. The reason changes
+ * quickly while the cluster makes progress, so log a new reason only if two samples in a row show
+ * it. */
 static void log_reason(struct reconciling *g)
 {
     const struct reconciler *r = &g->reconciler;

@@ -99,7 +99,7 @@ static enum rc ask_one(struct asking *a, const char *url, struct remote_members 
     rc = get(a, url, (struct fetch_get_options){path}, &page, err);
     if (rc != RC_OK || remote_members_parse(buf_slice(&page), out))
         return rc;
-    /* A seed may be a client URL, so try the client API too. */
+    /* A URL in --seeds may be a client URL, so try the client API too. */
     rc = get(a, url, (struct fetch_get_options){"/v3/cluster/member/list", SLICE_INIT("{}")}, &page,
              err);
     if (rc == RC_OK && !remote_members_parse(buf_slice(&page), out))

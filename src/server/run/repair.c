@@ -42,8 +42,8 @@ static enum rc check_room(const struct datadir *d, struct err *err)
                    damaged_path(d));
 }
 
-/* Fail if the last repair was recent. Otherwise rename the previous damaged file, so that its name
- * is free for the new one. */
+/* A repair keeps the damaged database under another name. If such a file remains from a recent
+ * repair, fail. If it is older, rename it to make room for the next one. */
 static enum rc check_recurrence(const struct repair *r, struct err *err)
 {
     const struct datadir *d = r->dir;
@@ -105,7 +105,8 @@ static void on_measure(struct timer *t)
 
 /* ---- When there is no intact copy ---- */
 
-/* The commands are separate fields of the log line, because paths can overflow a struct err. */
+/* Log the commands that restore the data. They are separate fields of the log line, because long
+ * paths would not fit into a struct err. */
 static void log_restore_commands(const struct repair *r, const char *why)
 {
     const struct datadir *d = r->dir;
@@ -226,8 +227,8 @@ enum rc repair_prepare(struct repair *r, const struct member *m, enum repair_sou
                        struct err *err)
 {
     const struct datadir *d = r->dir;
-    /* Delete the index checkpoint. If the damaged database stays in place, the next start then
-     * verifies all rows instead of serving them. */
+    /* Delete the saved copy of the key index. If the repair fails and the damaged database stays in
+     * place, the next start must then read and verify all rows, instead of serving damaged data. */
     (void)disk_unlink(r->env->disk, d->index, NULL);
     release_reserve(d->db);
     if (!m || consensus_last_index(member_consensus(m)) < r->damaged_index)

@@ -13,8 +13,9 @@
 struct route {
     struct list idle; /* idle connection, kept for the next request */
     char *source;     /* an IP address to dial instead of the host name, or NULL */
-    bool tried;       /* the last request used this route */
-    uint64_t hint_ns; /* ignore new source addresses until this time, so that DNS is tried too */
+    bool tried;       /* a request has been sent since `source` was last set */
+    /* accept no new `source` until this time, so that the host name is tried too */
+    uint64_t hint_ns;
 };
 
 static struct reconciling *owner_of(const struct server_contact *c)
@@ -37,7 +38,8 @@ static void set_source(struct route *route, const char *source)
     route->source = source ? mem_strdup(source) : NULL;
 }
 
-/* Create a route. If the member with this URL is connected, start with its source address. */
+/* Create the connection state for the server at `url`. If that server is a connected member, start
+ * with the IP address from which it has connected. */
 static struct route *route_new(const struct peer_transport *t, const char *url)
 {
     struct route *route = mem_zalloc(sizeof(*route));
@@ -88,8 +90,8 @@ static void note_source(struct server_contact *c, uint64_t member, struct slice 
     struct route *route = c->route;
     const char *source = arena_string(&arena, url_split_host(address).name);
     uint64_t now_ns = env_now_ns(c->all->env);
-    /* A server closes its connections when it joins. Report its address again, or the next
-     * connection attempt would use DNS. */
+    /* A server closes its connections when it joins the cluster. Pass its IP address to the peer
+     * layer again; otherwise the next attempt to connect to it would use DNS. */
     const char *known = t->peers ? peers_source(t->peers, member) : NULL;
     if (known && strcmp(known, source) == 0 && !member_reaches(t->member, member))
         peers_note_source(t->peers, member, address);

@@ -83,7 +83,8 @@ static void merge(struct job *job)
     }
 }
 
-/* Returns the number of connections that were closed. */
+/* Apply the current revocation lists to incoming and outgoing TLS connections. Returns the number
+ * of connections that were closed. */
 static size_t use_set(const struct revocation_feed *f)
 {
     const struct tls_config *c = f->config;
@@ -128,7 +129,8 @@ static void on_merged(struct job *job)
     struct revocation_feed *f = CONTAINER_OF(job, struct revocation_feed, job);
     f->busy = false;
     f->untrusted = f->err.rc == RC_PERMISSION;
-    /* Do not warn yet if a new trust bundle is pending, because it may add the CRL's CA. */
+    /* The CRL may come from an unknown CA. Do not warn yet if a new list of trusted CAs is waiting
+     * to be installed, because it may add that CA. */
     bool early = f->untrusted && revocations_read(f->owner, MAILBOX_TRUST, NULL) > f->owner->bundle;
     if (f->err.rc != RC_OK && !early)
         log_rejected(f);
@@ -221,7 +223,8 @@ static void check_server_certs(struct revocations *r, struct tls_config *clients
         tls_config_offer(clients, pair.value);
 }
 
-/* Check the idle feeds. A busy feed is checked when its job finishes. */
+/* Look for a new CRL in each key that is not being processed. A key whose worker job is still
+ * running is checked when that job finishes. */
 static void on_check(struct timer *t)
 {
     struct revocations *r = CONTAINER_OF(t, struct revocations, check);

@@ -53,7 +53,8 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK)
         examiner_start(&s->examiner, s->env, &s->peer_transport, &s->clients, &s->peers,
                        &s->open.services);
-    if (rc == RC_OK) /* before listening, so that clients use other members meanwhile */
+    /* prepare a switch from etcd before listening, so that clients use other members meanwhile */
+    if (rc == RC_OK)
         rc = switching_begin(s, err);
     if (rc == RC_OK && !s->switching.dir)
         rc = first_start_inspect(&s->first_start, err);

@@ -229,7 +229,8 @@ static void end_checkpoints(struct switching *w)
 static enum rc lock_out(void *arg, struct err *err)
 {
     struct server *s = arg;
-    /* Check the free space now, because after the lock-out a full disk would stop the member. */
+    /* Check the free space before replacing etcd's database with moat's. After that step, etcd
+     * cannot run here again, and a full disk would stop the member. */
     enum rc rc = volume_check_log(s->dir.wal, err);
     if (rc != RC_OK)
         return rc;
@@ -280,7 +281,7 @@ enum rc switching_start(struct server *s, struct err *err)
     if (rc != RC_OK || !w->engine)
         return rc;
     s->peer_transport.member = s->open.member; /* for conflict_check */
-    s->peer_transport.id = &s->id;             /* for the examiner */
+    s->peer_transport.id = &s->id;             /* for the Diagnose method (examiner.c) */
     w->suspended = *member_conflict(s->open.member);
     w->transport =
         rafthttp_new(&(struct rafthttp_options){.loop = s->loop,
@@ -337,8 +338,9 @@ void switching_after_turn(struct server *s)
     }
     if (suspended || member_service(s->open.member) != MEMBER_SERVES_NOTHING)
         daemon_notify_ready(&s->daemon);
-    /* When the member becomes suspended, reopen it to end its watches. They would otherwise
-     * silently miss all later events. */
+    /* A suspended member still votes, but has stopped serving clients. When this member becomes
+     * suspended, reopen it to end its watches. They would otherwise silently miss all later
+     * events. */
     if (suspended && !w->suspended)
         events_add(&s->events, LIFE_REOPEN);
     w->suspended = suspended;
