@@ -223,7 +223,8 @@ static bool plan_delete(struct v2_change *c, struct slice path, struct v2_reques
     return true;
 }
 
-/* Plan a write of the record's JSON. `before` is the size of the record that it replaces. */
+/* Fill in *write with a request that stores a user's or role's JSON at `path`. `before` is the size
+ * of the JSON that it replaces. */
 static bool plan_put(struct v2_change *c, struct slice path, const struct buf *json, size_t before,
                      struct arena *scratch, struct v2_request *write)
 {
@@ -240,7 +241,8 @@ static void plan_answer(struct v2_change *c, unsigned status, struct buf *json)
 {
     c->status = status;
     buf_append_u8(json, '\n');
-    if (!slice_eq(c->body, buf_slice(json))) /* do not grow the arena on each retry */
+    /* a retried change usually has the same response, so do not copy it again */
+    if (!slice_eq(c->body, buf_slice(json)))
         c->body = arena_copy(&c->call->arena, buf_slice(json));
 }
 

@@ -142,8 +142,9 @@ static void run_queue(struct v2_api *v2)
     v2->changes.running = false;
 }
 
-/* Queue the change after its linearizable read. A refused change writes nothing to the Raft log, so
- * only this read ensures that the refusal is based on current data. */
+/* Queue a change to users or roles once its linearizable read has finished. The read is needed
+ * because the change may be refused without reaching the Raft log, and a refusal must not be based
+ * on stale data. */
 static void read_done(struct member_read *read, enum rc rc)
 {
     struct v2_change *c = CONTAINER_OF(read, struct v2_change, read);

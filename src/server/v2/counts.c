@@ -6,7 +6,7 @@
 
 static const char *const methods[V2_COUNTED_KINDS] = {"DELETE", "GET", "HEAD",
                                                       "POST",   "PUT", "QGET"};
-/* HTTP statuses that are counted separately. All other failures count as the last one. */
+/* HTTP statuses that are counted separately. Any other failure is counted as 500. */
 static const unsigned statuses[V2_COUNTED_STATUSES] = {400, 401, 403, 404, 412, 500};
 
 /* clang-format off */

@@ -89,8 +89,8 @@ static void fail(struct keys_request *q, enum etcd_error e, const char *explain)
     v2_call_answer(q->call, &reply);
 }
 
-/* Check the memory again before building a response. Many requests that were admitted earlier can
- * become ready at once, each for a large value. */
+/* Report whether too little memory is left to build a response. The check at admission is not
+ * enough, because many waiting requests can complete at once, each with a large value. */
 static bool is_short_of_memory(const struct api *a)
 {
     return api_reply_room(a) <= API_WHOLE_BYTES_MAX;
@@ -193,7 +193,9 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
         (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
         buf_fini(&reply->body);
         count_end(q, v2_status(&reply->v2));
-        v2_call_end(q->call, false); /* disconnect: an error would claim that the write failed */
+        /* Close the connection, because an error response would wrongly say that the write
+         * failed. */
+        v2_call_end(q->call, false);
         return;
     }
     if (reply->error == ETCD_OK) {
@@ -275,7 +277,7 @@ static void dispatch_request(struct v2_call *call)
 {
     struct keys_request *q = call->user;
     struct api *a = call->api;
-    if (!call->http) { /* the client is gone, and the form pointed into its request */
+    if (!call->http) { /* the client is gone, and q->form points into its freed HTTP request */
         v2_call_end(call, false);
         return;
     }

@@ -85,9 +85,9 @@ static bool writes(const struct v2_call *call)
     return call->method != V2_CALL_GET && call->method != V2_CALL_HEAD;
 }
 
-/* Return the key as the store will use it, with "." and ".." resolved even if they were
- * percent-encoded. A trailing slash is kept, as in etcd, because it decides whether a pattern for a
- * directory's contents also covers the directory. */
+/* Return the key to check against the permission patterns. "." and ".." are resolved as in the
+ * store, even if they were percent-encoded. A trailing slash is kept, as in etcd: a pattern for
+ * everything below "/dir/" matches "/dir/", but not "/dir". */
 static struct slice key_of(const struct v2_call *call, struct arena *arena)
 {
     AUTO(buf_fini) struct buf scratch = {0};

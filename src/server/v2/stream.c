@@ -49,7 +49,9 @@ static void resume_stream(struct v2_call *call)
 {
     struct stream *s = call->user;
     if (!v2_wait_resume(&s->waiter))
-        end(s, true); /* as in etcd; a retry from the same index gets v2 error 401 */
+        /* Events that the client missed have left the history. As in etcd, end the stream; a retry
+         * from the same index gets v2 error code 401 (event index cleared). */
+        end(s, true);
 }
 
 void v2_stream_begin(struct v2_call *call, const struct v2_form *form)
