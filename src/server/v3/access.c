@@ -55,9 +55,9 @@ void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *us
     out->who = (struct auth_who){buf_slice(user), who.revision};
 }
 
-/* Report whether the leader, rather than this member, authenticates this LeaseKeepAlive call. This
- * member may not have applied the caller's login or user creation yet, and need not wait for
- * that. */
+/* Report whether this is a LeaseKeepAlive call whose credentials are left for the leader to check.
+ * This member may not have applied the caller's login or the creation of its user yet, and the
+ * renewal should not wait for that. */
 static bool is_left_to_leader(struct api *a, const struct rpc_call *call)
 {
     struct auth_who who;
@@ -74,7 +74,8 @@ bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t wa
     if (!call->token.p || is_left_to_leader(a, call))
         return false;
     uint64_t login = simple_token_index(call->token);
-    /* A token that etcd issued may contain the index of the entry just before the login. */
+    /* A simple token contains the log index of its login. In a token that etcd issued, that index
+     * may be too low by one. */
     if (login == state_applied(a->state) && state_etcd_version(a->state) >= 5 &&
         !auth_find_token(state_auth(a->state), call->token, &(struct auth_who){0}))
         login++;
@@ -306,10 +307,11 @@ bool access_still_allows(struct api *a, struct slice user, enum auth_need need, 
 
 /* ---- Methods ---- */
 
-/* Report whether the call is admitted without a login while `tenants` is set. In that mode, methods
- * that etcd opens to everybody require a user, unless they are marked `anonymous`. A watch with an
- * expired token is rejected later, within its stream, where clients expect the error. MemberList is
- * allowed through the JSON gateway, because Patroni calls it before logging in. */
+/* With the access setting `tenants`, methods that etcd opens to everybody require a login. Report
+ * whether this call is an exception. Methods marked `anonymous` are. So are Txn and Watch with a
+ * token, which is checked later: clients expect the error for a watch's expired token within the
+ * stream. MemberList through the JSON gateway is an exception too, because Patroni calls it before
+ * logging in. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
     if (call_is_method(call, METHOD_MEMBER_LIST))

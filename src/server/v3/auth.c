@@ -66,8 +66,9 @@ static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
     return false;
 }
 
-/* State of an AuthEnable call, allocated in the call's arena. AuthEnable blocks the v2 API again,
- * even if root unblocked it when authentication was last enabled. */
+/* State of an AuthEnable call, allocated in the call's arena. While v3 authentication is enabled,
+ * the v2 API is blocked until root unblocks it. AuthEnable first revokes any such unblocking that
+ * remains from an earlier time. */
 struct enabling {
     struct member_proposal proposal;
     struct api *api;
@@ -144,9 +145,10 @@ struct pool_work {
     uint64_t revision;  /* the auth revision at which `hash` was read */
     uint8_t salt[PASSWORD_SALT_LEN];
     char made[PASSWORD_HASH_LEN + 1];
-    struct secret letters; /* a simple token's random part, if the log has only its digest */
+    /* the random part of a new simple token, if the Raft log gets only its digest */
+    struct secret letters;
     uint64_t now_s;
-    struct buf body; /* the response, until the token is appended */
+    struct buf body; /* the encoded response, still without the token */
 };
 
 static struct pool_work *work_of(struct password_job *j)
@@ -274,8 +276,8 @@ static void take_password(struct api *a, struct rpc_call *call, uint32_t field, 
     struct pool_work *w = pool_work_new(a, call, name, password);
     w->field = field;
     a->opt.random(w->salt, sizeof(w->salt));
-    /* Queue all new passwords under one empty user name. Otherwise an administrator could get an
-     * unfair share of the workers by using many names. */
+    /* The workers are shared fairly among user names. Queue all new passwords under the empty name,
+     * or an administrator who sets many users' passwords would get an unfair share. */
     password_job_wait(&w->job, (struct slice){0}, rpc_call_origin(call), hash_password,
                       password_hashed);
 }
@@ -318,7 +320,7 @@ void serve_user_add(void *arg, struct rpc_call *call, struct slice message)
             take_password(a, call, RAFT_REQUEST_AUTH_USER_ADD, r.name, r.password);
         return;
     }
-    r.password = r.hashed_password = (struct slice){0}; /* keep any password out of the log */
+    r.password = r.hashed_password = (struct slice){0}; /* keep any password out of the Raft log */
     struct buf request = {0};
     wire_encode(&wire_auth_user_add_request, &r, &request);
     api_propose(a, call, RAFT_REQUEST_AUTH_USER_ADD, buf_slice(&request), 0);
@@ -411,8 +413,8 @@ static void logged_in(void *arg, struct state_reply *reply)
 }
 
 /* Generate a simple token, and append its digest to `out` for the Raft log. Below cluster feature
- * level 4, append the token's letters instead, because a member may run moat 0.2, which cannot use
- * the digest. */
+ * level 4, append the token's random text itself, because a member may run moat 0.2, which cannot
+ * use the digest. */
 static void draw_token(struct pool_work *w, struct buf *out)
 {
     struct api *a = w->job.api;

@@ -152,9 +152,10 @@ static void replace_all(struct backup_reports *b, struct pb_backup_report *repor
     adopt(b, &encoded);
 }
 
-/* Report whether `next` replaces `old`. A backup writer that could never read the bucket is
- * identified only by its host. If that writer has stopped, as when its pod is replaced, the next
- * writer for the same URL counts as its successor. */
+/* Report whether the report `next` replaces `old`, although it comes from another host. A backup is
+ * normally identified by a marker object in its bucket. If the process that writes the backup could
+ * never read the bucket, only its host identifies it. Once that process has stopped, as when its
+ * pod is replaced, the next report for the same URL replaces its report. */
 static bool is_succeeded(const struct pb_backup_report *old, const struct pb_backup_report *next)
 {
     return old->marker_id == 0 && slice_eq(old->target, next->target) &&
@@ -172,7 +173,8 @@ bool backup_reports_put(struct backup_reports *b, const struct pb_backup_report 
         bool same = backup_report_same(old, report);
         if (!same && !is_succeeded(old, &stamped))
             kept[n++] = *old;
-        if (same && stamped.marker_id == 0) /* the writer restarted and cannot read the bucket */
+        /* keep the backup's known ID if its writer has restarted and cannot read the bucket */
+        if (same && stamped.marker_id == 0)
             stamped.marker_id = old->marker_id;
     }
     if (n == BACKUP_REPORTS_MAX)

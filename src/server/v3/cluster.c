@@ -69,7 +69,8 @@ static bool knows_caller(struct api *a, struct rpc_call *call, bool *stranger)
     return e == ETCD_OK;
 }
 
-/* With `tenants`, an anonymous caller gets only the client URLs of this member. */
+/* Answer an anonymous caller while the access setting `tenants` is on. Such a caller gets only the
+ * client URLs of this member. */
 static void reply_own_urls(struct api *a, struct rpc_call *call, const struct pb_member *members,
                            size_t n)
 {
@@ -286,9 +287,9 @@ static bool has_room(struct api *a, struct cluster_refusal *why)
     return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
 
-/* Check that adding a member keeps the quorum. A single voter may always add a second one, although
- * nothing commits until the second voter starts. Otherwise a single-member cluster could not
- * grow. */
+/* Check that adding a member keeps the quorum. As an exception, a single voter may always add a
+ * second one, because the cluster could not grow otherwise. Nothing is then committed until the
+ * second voter starts. */
 static bool may_add(struct api *a, struct arena *arena, bool learner, struct cluster_refusal *why)
 {
     size_t n;
@@ -309,8 +310,8 @@ static bool may_add(struct api *a, struct arena *arena, bool learner, struct clu
                                                         : api_explain_voters(a));
 }
 
-/* Check that removing a member keeps the quorum. Removing an unreachable member does not require a
- * connected quorum of the others. */
+/* Check that removing a member keeps the quorum. If that member is unreachable anyway, the other
+ * voters need only have started; they need not be connected. */
 static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct cluster_refusal *why)
 {
     size_t n;

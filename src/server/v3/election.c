@@ -193,7 +193,7 @@ struct observer {
     struct api *api;
     struct rpc_call *call;
     struct internal_call internal_call;
-    struct user_load *user;   /* the user for whom the stream counts as a watch; may be NULL */
+    struct user_load *user; /* the user against whose watch limit this stream counts; may be NULL */
     struct listener listener; /* watches all keys of the election */
     struct buf prefix;
     struct buf end;
@@ -251,8 +251,8 @@ static void on_change(struct listener *l, const struct change *change)
     if (o->internal_call.call || o->behind || (o->leader.n > 0 && !of_leader) ||
         change->rev.main <= o->shown)
         return;
-    /* Read the leader again. If the caller lacks permission or memory, that read fails and ends the
-     * stream. */
+    /* Read the election's leader again if its key was deleted. Also do so if the caller has lost
+     * its permission or reached its memory limit: the read then fails, which ends the stream. */
     if (change->deleted || user_share_room(o->api, o->call, SHARE_EVENTS) == 0 ||
         !access_still_allows(o->api, buf_slice(&o->caller), AUTH_READ, buf_slice(&o->prefix),
                              buf_slice(&o->end))) {

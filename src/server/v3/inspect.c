@@ -53,8 +53,8 @@ static void reply_usage(struct api *a, struct rpc_call *call, const struct usage
     api_reply(call, &wire_usage_response, &out);
 }
 
-/* Return the range of the keys below a prefix, in etcd's notation. The result is the range's first
- * key, and `end` receives its end. */
+/* Convert a prefix to an etcd key range. Return the range's `key`, and write its `range_end` to
+ * `end`. */
 static struct slice range_below(struct slice prefix, struct buf *end)
 {
     usage_range_end(prefix, end);
@@ -244,9 +244,12 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)
-        return (const char *)a->space.text.p; /* cached, because refusals can be frequent */
+        /* reuse the recent text, because many writes may be refused */
+        return (const char *)a->space.text.p;
     struct usage u = {0};
-    if (!kv_is_deferring(state_kv(a->state))) /* otherwise this would block the event loop */
+    /* Skip the measurement while the keys of a large, ended lease are still being deleted in the
+     * background. Measuring would then block the event loop. */
+    if (!kv_is_deferring(state_kv(a->state)))
         usage_find(state_kv(a->state),
                    &(struct usage_request){
                        .delimiter = '/', .descend = true, .groups_max = GROUPS_DEFAULT},

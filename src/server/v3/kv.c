@@ -52,7 +52,8 @@ static void range_ready(struct range_cursor *a)
     rpc_source_resume(&lazy_of(a)->source);
 }
 
-/* Release the response's range slot and its share of the memory budget. Safe to call twice. */
+/* Stop counting this response against API_LAZY_RANGES_MAX and the memory budget. Safe to call
+ * twice. */
 static void vacate(struct lazy_range *l)
 {
     if (l->charged.bytes == 0)
@@ -62,8 +63,8 @@ static void vacate(struct lazy_range *l)
     api_release_range_slot(l->api, &l->charged);
 }
 
-/* Abort the stream with an error, because part of the message has already been sent. The rpc_source
- * may be freed later, but the range slot is released now. */
+/* Abort the stream: part of the message has already been sent, so a normal error response is
+ * impossible. Release the range's resources now, because the rpc_source may be freed only later. */
 static void range_lost(struct range_cursor *a, const char *explain)
 {
     struct lazy_range *l = lazy_of(a);
@@ -98,7 +99,8 @@ bool api_acquire_range_slot(struct api *a, struct rpc_call *call, struct user_sh
                             size_t bytes)
 {
     const struct http_budget *budget = a->opt.budget;
-    if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX)) /* includes the first part */
+    /* API_WHOLE_BYTES_MAX is added for the first part of the response. */
+    if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX))
         return false;
     if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
         range_cursors_make_room(&a->cursors);
@@ -144,9 +146,9 @@ static void reply_lazily(struct api *a, struct rpc_call *call, struct kv_range *
     rpc_reply_source(call, &l->source, l->header.n + l->range.body_len);
 }
 
-/* Answer a Range call. Returns RC_AGAIN, without answering, if the values recorded in `load` must
- * first be loaded into memory. Returns RC_INVALID if the call was refused. If `load` is NULL,
- * values are read from disk synchronously. */
+/* Answer a Range call. If values must first be loaded from disk, record them in `load` and return
+ * RC_AGAIN without answering. If `load` is NULL, read them synchronously instead. Return RC_INVALID
+ * if the call was refused. */
 static enum rc answer_range(struct api *a, struct rpc_call *call,
                             const struct pb_range_request *request, struct kv_load *load)
 {
@@ -229,9 +231,9 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Writes ---- */
 
-/* Return the extra bytes to charge for `puts` puts with ignore_value. etcd counts no value for such
- * a put, although it stores the old value again. A user with limits is charged for the largest
- * possible values, because writes in progress may change them. */
+/* Return the extra bytes to charge for `puts` puts with ignore_value. Such a put stores the key's
+ * old value again, but etcd does not count that value. If the user has limits, assume the largest
+ * possible values, because writes in progress may change the values before this one is applied. */
 static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
 {
     struct auth_who who;
@@ -242,7 +244,9 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     if (!limits_bound_writes(&l))
         return 0;
     uint64_t stored = l.max[PB_LIMIT_KIND_BYTES];
-    if (stored < most) { /* existing values may predate the limit, or come from another user */
+    /* The user may store more than its limit allows: values may be older than the limit, or written
+     * by another user. */
+    if (stored < most) {
         uint64_t used = limits_usage(a->state, who.user).bytes;
         stored = used > stored ? used : stored;
     }
@@ -414,7 +418,8 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     if (e != ETCD_OK) {
         rpc_fail_etcd(call, e, NULL);
     } else if (!work_is_within_limit(state_kv(a->state), r)) {
-        if (access_allows_txn(a, call, r)) /* authorize first: the error reveals key counts */
+        /* Authorize first, because this error reveals something about the number of keys. */
+        if (access_allows_txn(a, call, r))
             rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                           "the transaction would scan too many keys because its ranges overlap; "
                           "split the transaction, or set a limit on its ranges");

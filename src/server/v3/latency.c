@@ -58,7 +58,8 @@ void latency_write(struct api *a, uint32_t field, uint64_t begun_ns, bool succes
 void latency_read(struct api *a, const struct wire_method *method, uint64_t begun_ns, bool success)
 {
     bool is_txn = method == &wire_methods[METHOD_TXN];
-    if (method->entry && method->repeatable) /* etcd reads users and roles through the Raft log */
+    /* Count reads of users and roles as writes, because etcd sends them through the Raft log. */
+    if (method->entry && method->repeatable)
         latency_write(a, method->entry, begun_ns, success);
     else if (is_txn || method == &wire_methods[METHOD_RANGE])
         observe(a, is_txn ? TYPE_READONLY_TXN : TYPE_RANGE, env_now_ns(a->opt.env) - begun_ns,

@@ -19,8 +19,8 @@ static int64_t free_id(struct api *a)
     return id;
 }
 
-/* ID and TTL are decided here and are part of the entry, so that members with different flags
- * agree. */
+/* This member chooses the lease's final ID and TTL and puts them in the log entry. All members then
+ * create the same lease, even if their flags differ. */
 void serve_lease_grant(void *arg, struct rpc_call *call, struct slice message)
 {
     struct api *a = arg;
@@ -69,7 +69,8 @@ static void time_to_live_known(struct leader_rpc *ask, enum rc rc, int64_t left_
         rpc_fail_etcd(t->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED, NULL);
         return;
     }
-    if (!access_allows_lease(t->api, t->call, l)) /* the lease may have been granted meanwhile */
+    /* Check access again: the lease may have been created while the call waited for the leader. */
+    if (!access_allows_lease(t->api, t->call, l))
         return;
     struct pb_response_header header = api_header(t->api);
     struct pb_lease_time_to_live_response out = {
@@ -191,8 +192,9 @@ struct keepalive_stream {
     struct rpc_call *call;
     struct leader_rpc renewal;
     struct auth_caller caller;
-    struct buf user;            /* the caller's name */
-    struct member_read leading; /* only if this member must authorize the renewal itself */
+    struct buf user; /* the caller's name */
+    /* linearizable read, used if this member must authorize the renewal */
+    struct member_read leading;
     struct pb_response_header header;
     int64_t id;
 };
@@ -211,9 +213,10 @@ static void fail(struct keepalive_stream *k, enum etcd_error e, const char *expl
     rpc_fail_etcd(call, e, explain);
 }
 
-/* Handle a renewal that the leader refused. If the leader cannot authorize renewals, this member
- * authorizes it after a linearizable read. The same happens if only the leader rejects the token:
- * below feature level 4, a token that is in use here may have expired on the leader. */
+/* Handle a renewal that the leader refused. In two cases, this member does a linearizable read and
+ * then authorizes the renewal itself. Either the leader is not able to authorize renewals, or the
+ * leader rejects a token that is valid here. Below feature level 4, a token that is in use on this
+ * member can expire on the leader. */
 static void denied(struct keepalive_stream *k, enum etcd_error e)
 {
     struct api *a = k->api;
@@ -227,7 +230,9 @@ static void denied(struct keepalive_stream *k, enum etcd_error e)
     }
     struct lease *l = leases_find(state_leases(a->state), k->id);
     bool logged = e == ETCD_PERMISSION_DENIED && access_to_lease(a, call, AUTH_WRITE, l) == e;
-    if (e == ETCD_PERMISSION_DENIED && !logged) /* this member lags and cannot name the reason */
+    /* The leader denied the renewal, but this member's older state allows it. Log the denial
+     * without a specific reason. */
+    if (e == ETCD_PERMISSION_DENIED && !logged)
         access_log_denial(a, call, &(struct auth_denial){.need = AUTH_LOGIN, .user = who.user});
     forget(k);
     access_deny(a, call, e == ETCD_USER_EMPTY && call->token.p ? ETCD_INVALID_AUTH_TOKEN : e, NULL);

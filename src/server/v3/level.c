@@ -31,7 +31,9 @@ static void describe_switch(const struct switch_status *status, struct pb_level_
     out->switching = true;
     out->blocker = slice_str(status->blocker);
     out->suspension = slice_str(status->suspension);
-    out->waiting_n = 0; /* the takeover raises the feature level automatically */
+    /* List no members as waiting: the feature level rises automatically when moat takes over from
+     * etcd. */
+    out->waiting_n = 0;
     for (size_t i = 0; i < out->members_n; i++) {
         struct pb_level_member *m = &out->members[i];
         for (size_t k = 0; k < status->member_n; k++) {
@@ -78,7 +80,8 @@ void serve_level_get(void *arg, struct rpc_call *call, struct slice message)
     struct pb_level_request r;
     if (!api_decode(call, &wire_level_request, message, &r))
         return;
-    /* the status of a switch must be readable without a quorum */
+    /* While the cluster is switching from etcd to moat, answer from local state, so that the status
+     * is available without a quorum. */
     if (state_etcd_version(a->state) != 0)
         reply_level(a, call, NULL);
     else

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-/* etcd's handlers return the errors of their embedded client unchanged, and gRPC gives those the
- * code Unknown. */
+/* Fail with the gRPC code Unknown, as etcd does. Its lock service passes on the errors of an
+ * internal client unchanged, and gRPC reports those as Unknown. */
 void lock_refuse(struct rpc_call *call, const char *text, const char *explain)
 {
     rpc_fail(call, GRPC_UNKNOWN, text, explain);

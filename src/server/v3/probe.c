@@ -46,8 +46,9 @@ static void on_limit(struct timer *t)
         env_after(a->opt.env, t, oldest(a)->due_ns - now);
 }
 
-/* Answer all waiting requests, unless the read timed out. That read may be older than the waiting
- * requests, so probes_turn starts a new one for them. */
+/* Answer all waiting health checks with the result of their shared linearizable read. If the read
+ * timed out, keep them waiting, because they may have arrived long after it began. probes_turn then
+ * starts a new read. */
 static void on_read(struct member_read *read, enum rc rc)
 {
     struct api *a = CONTAINER_OF(read, struct api, probes.read);

@@ -19,14 +19,14 @@ static void finish_reading(struct range_cursor *a, enum rc end)
     a->ops->unpin(a);
 }
 
-/* Abort the response. `limit` is logged: the name of the exceeded limit's constant, or another
- * cause. */
+/* Abort the response. `limit` names the cause for the log, usually the constant of the exceeded
+ * limit. */
 static void lose(struct range_cursor *a, const char *limit, const char *explain)
 {
     log_info(env_of(a->all)->log, "api.slow_reader_ended", "limit", STR(limit), "revision",
              I64(a->revision), "why", STR(explain));
     log_debug(env_of(a->all)->log, "api.slow_range", "revision",
-              I64(a->revision)); /* the event's name in moat 0.1 */
+              I64(a->revision)); /* also log the event under the name that it had in moat 0.1 */
     if (a->end == RC_OK)
         finish_reading(a, RC_CANCELED);
     a->end = RC_CANCELED;
@@ -67,7 +67,8 @@ static void on_loaded(struct kv_load *load)
         a->ops->ready(a);
 }
 
-/* Read from the range. Returns RC_AGAIN only if nothing was appended and a load is running. */
+/* Append the next part of the range to `out`. Return RC_AGAIN only if nothing was appended because
+ * values are still being loaded from disk. */
 static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
 {
     size_t before = out->n;
@@ -83,7 +84,8 @@ static enum rc read_range(struct range_cursor *a, struct buf *out, size_t max)
 
 /* ---- Spooling ---- */
 
-/* Copy one piece of the range to the spool. This may free the cursor. */
+/* Copy one piece of the range to the spool (the buffer for a slow client). This may free the
+ * cursor. */
 static void spool_piece(struct range_cursor *a)
 {
     static const struct spool_ops ops = {on_ready, on_lost};
@@ -98,8 +100,9 @@ static void spool_piece(struct range_cursor *a)
         (void)!spool_add(a->spool, &piece);
 }
 
-/* Find a cursor whose revision is older than the last compaction, and which therefore blocks the
- * deletion of old revisions. A new cursor gets one poll interval to finish without spooling. */
+/* Find a cursor that delays a compaction, because it reads at a compacted revision. The rest of its
+ * range will be copied to a buffer. Skip cursors younger than POLL_NS, which may still finish
+ * without one. */
 static struct range_cursor *next_to_spool(const struct range_cursors *all, uint64_t now)
 {
     list_each (item, &all->pinned) {

@@ -25,7 +25,7 @@ struct range_stream {
     struct pb_range_request request; /* points into the request message */
     struct kv_range range;
     struct range_cursor cursor;
-    bool open; /* `range` is open and holds a range slot */
+    bool open; /* `range` is open and counts against API_LAZY_RANGES_MAX */
     struct user_share_charge charged;
 };
 
@@ -49,8 +49,8 @@ static void fail(struct range_stream *s, enum etcd_error e, const char *explain)
     rpc_fail_etcd(call, e, explain);
 }
 
-/* Send one RangeStreamResponse. Its only field is a RangeResponse, which consists of the three
- * encoded parts. */
+/* Send one RangeStreamResponse. Its only field is a RangeResponse, which is the concatenation of
+ * the already encoded `header`, `pairs` and `tail`. */
 static void send_part(struct range_stream *s, struct slice header, struct slice pairs,
                       struct slice tail)
 {
@@ -110,7 +110,7 @@ static struct range_stream *stream_of(struct range_cursor *a)
 
 static enum rc read_pairs(struct range_cursor *a, struct buf *out, size_t max)
 {
-    (void)max; /* messages have the same size, whether they are sent or spooled */
+    (void)max; /* keep the same message size when the range is buffered for a slow client */
     return kv_range_read_pairs(&stream_of(a)->range, out, API_RANGE_PART_BYTES);
 }
 
@@ -223,7 +223,7 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
     list_add_tail(&a->range_streams, &s->link);
     if (r.serializable)
         open_range(s);
-    /* Either call may free s. */
+    /* Both open_range and member_read may free s. */
     else
         member_read(a->member, &s->waiting);
 }

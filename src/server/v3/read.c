@@ -15,11 +15,11 @@ static void read_done(struct member_read *waiting, enum rc rc)
 {
     struct read *r = CONTAINER_OF(waiting, struct read, waiting);
     bool leaderless = r->call->method->spec->leader && consensus_leader(r->api->consensus) == 0;
-    /* Range and Txn record their own latency on success */
+    /* Record the latency, except for a successful Range or Txn, whose handler records it. */
     if (rc != RC_OK || r->call->method->spec->entry)
         latency_read(r->api, r->call->method->spec, r->call->in.begun_ns, rc == RC_OK);
-    /* Check the user's memory share again. Many reads can complete at once, and none had a response
-     * yet when it was admitted. */
+    /* Check the user's memory limit again. The check on arrival could not count the response, and
+     * many waiting reads can build their responses at once. */
     if (rc == RC_OK && r->api->throttle.by_user &&
         !request_cost_estimate(r->call->method->spec, 0).exempt &&
         !user_share_admit_bytes(r->api, r->call, 0))

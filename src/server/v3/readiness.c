@@ -55,12 +55,14 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     return call->method->spec->local;
 }
 
-/* Report whether the call is served even though the member is not ready. Status lets operators see
- * a restarted member's progress, a new cluster without a leader, or the reason for a conflict.
- * Diagnose explains why the members of a new cluster cannot connect. */
+/* Report whether the call is served even though the member is not ready. Operators need Status to
+ * follow a restarted member's progress, to inspect a new cluster without a leader, and to learn why
+ * a data conflict keeps the member from serving. Diagnose explains why the members of a new cluster
+ * cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
-    /* During a switch, Status must not report a lower revision than etcd did. */
+    /* While the cluster is switching from etcd to moat, Status must not report a lower revision
+     * than etcd did before this member was replaced. */
     if (call_is_method(call, METHOD_STATUS) && state_etcd_version(a->state) != 0)
         return readiness_allows(a, true) || readiness_is_suspended(a);
     if (call_is_method(call, METHOD_STATUS))
@@ -68,10 +70,12 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
                *member_conflict(a->member);
     if (call_is_method(call, METHOD_DEFRAGMENT) || call_is_method(call, METHOD_MOVE_LEADER))
         return member_is_stalled(a->member) &&
-               !*member_conflict(a->member); /* these calls may end the stall */
+               /* these calls may help a member whose disk is stalled */
+               !*member_conflict(a->member);
     if (call_is_method(call, METHOD_LEASE_KEEP_ALIVE))
         return member_forwards_renewals(a->member);
-    if (call_is_method(call, METHOD_LEVEL_GET)) /* reports the state of a switch from etcd */
+    /* LevelGet reports the progress of a switch from etcd to moat. */
+    if (call_is_method(call, METHOD_LEVEL_GET))
         return state_etcd_version(a->state) != 0;
     if (call_is_method(call, METHOD_DIAGNOSE))
         return readiness_is_founding(a) ||
@@ -85,8 +89,8 @@ static bool allows_call(const struct api *a, const struct rpc_call *call, struct
     if (readiness_is_suspended(a) &&
         call_is_method(call, METHOD_MEMBER_LIST)) /* lets clients find the other members */
         service = MEMBER_SERVES_LOCAL_READS;
-    /* Refuse JSON ranges on a stalled member. Patroni's reads are serializable, so it would
-     * otherwise keep reading stale data here. */
+    /* If this member's disk is stalled, refuse Range calls of the JSON API. Patroni uses
+     * serializable reads, so it would otherwise keep reading stale data here. */
     if (call->json && call_is_method(call, METHOD_RANGE) && readiness_disconnects(a))
         return false;
     return service == MEMBER_SERVES_ALL || is_exempt(a, call) ||
@@ -120,12 +124,14 @@ static void retry_later(struct api *a)
         env_after(a->opt.env, &a->readiness.retry, (uint64_t)READINESS_RETRY_MS * NS_PER_MS);
 }
 
-/* Report whether a call that requires a leader should wait for the election. An etcd follower keeps
- * reporting a dead leader for at least one election timeout, so clients that reconnect immediately
- * do not expect "no leader". moat notices the loss sooner. */
+/* Report whether a call that requires a leader should wait for the election instead of failing.
+ * moat notices a dead leader sooner than etcd, whose followers keep reporting it for at least one
+ * election timeout. Clients written for etcd therefore do not expect "no leader" when they
+ * reconnect immediately. */
 static bool awaits_election(const struct api *a, const struct rpc_call *call, uint64_t waited_ns)
 {
-    /* api_led runs later in this iteration */
+    /* The leader may have been lost in this event loop iteration. api_led has then not set
+     * election_until_ns yet. */
     bool just_lost = a->readiness.has_leader && waited_ns == 0;
     return call->needs_leader && consensus_leader(a->consensus) == 0 &&
            (just_lost || env_now_ns(a->opt.env) < a->readiness.election_until_ns);
@@ -165,8 +171,8 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
         return true;
     if (a->readiness.stopping)
         rpc_fail_etcd(call, ETCD_STOPPED, NULL);
-    /* Put the reason in the error text, because etcd's clients do not show the explanation
-     * trailer. */
+    /* Put the reason in the error text itself. moat normally sends it in a gRPC trailer, which
+     * etcd's clients do not show. */
     else if (readiness_is_suspended(a))
         rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
     else if (readiness_disconnects(a))
@@ -231,8 +237,8 @@ void readiness_turn(struct api *a)
     a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
     if (a->readiness.all && !before)
         retry_all(a);
-    /* End the streams when the member becomes suspended or stalled. Otherwise its watches would
-     * silently miss all events. */
+    /* End the streams if the member is suspended during a switch from etcd, or if its disk is
+     * stalled. Otherwise its watches would silently miss all events. */
     if (before && (readiness_is_suspended(a) || member_is_stalled(a->member)))
         rpc_end_streams(a->rpc, ETCD_STOPPED,
                         member_forwards_renewals(a->member) ? &lease_keep_alive : NULL);

@@ -67,7 +67,8 @@ bool api_has_room(struct api *a, struct rpc_call *call, size_t bytes)
 
 void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *reply)
 {
-    call->gated.sent += reply->body.n; /* charge the user for building the response */
+    /* the discarded response still counts against the user's limits */
+    call->gated.sent += reply->body.n;
     buf_fini(&reply->body);
     if (reply->error == ETCD_NO_SPACE) /* the NOSPACE alarm was raised after the proposal */
         rpc_fail_etcd(call, reply->error, api_explain_space(a, call));

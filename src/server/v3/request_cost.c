@@ -21,7 +21,7 @@ enum {
 struct operations {
     uint64_t writes;
     uint64_t reads;
-    uint64_t rewritten; /* bytes of stored values that are written again */
+    uint64_t rewritten; /* bytes of stored values that puts with ignore_value write again */
     bool puts;
     bool nested;
 };

@@ -2,13 +2,14 @@
  * database.
  *
  * A snapshot first waits until the database contains everything that was applied at the time of the
- * request. It then counts what goes into the file (db/snapshot/stream.h), and produces the file
- * piece by piece, each one while the client reads the previous one. The last message is the SHA-256
- * of all pieces.
+ * request. It then computes the file's size (db/snapshot/stream.h) and produces the file piece by
+ * piece, each one while the client reads the previous one. The last message is the SHA-256 of all
+ * pieces.
  *
- * During that time, compactions delete nothing. While a compaction waits, the database may grow by
- * API_VIEW_GROWTH_MAX. Beyond that, slow downloads are aborted, and new snapshots wait until the
- * compaction has finished. Backup.Meta is a snapshot without keys, so it delays no compaction. */
+ * While a snapshot is being sent, compactions must wait to delete old revisions. If the database
+ * grows by more than API_VIEW_GROWTH_MAX meanwhile, slow downloads are aborted, and new snapshots
+ * wait until the compaction has finished. Backup.Meta is a snapshot without keys, so it delays no
+ * compaction. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/crypto/digest.h"
@@ -49,7 +50,7 @@ struct view_call {
     struct buf piece;   /* the next data to send, once the client has read the previous piece */
     struct timer stall; /* fires if the client does not read the previous piece in time */
     uint64_t sent;
-    struct timer overdue; /* limits how long compaction is delayed; starts once the size is known */
+    struct timer overdue; /* limits how long this snapshot may delay a compaction */
     /* Database size when this snapshot began, or when an earlier, overlapping snapshot began. */
     uint64_t used_at_begin;
 };
@@ -144,7 +145,7 @@ static void cut_off(struct view_call *v, const char *limit, const char *explain)
 {
     log_info(v->api->opt.env->log, "api.slow_snapshot_ended", "limit", STR(limit), "sent",
              U64(v->sent), "why", STR(explain));
-    /* the event's name in moat 0.1 */
+    /* Also log the event under the name that it had in moat 0.1. */
     log_debug(v->api->opt.env->log, "api.slow_snapshot", "sent", U64(v->sent));
     rpc_fail_etcd(v->call, ETCD_TIMEOUT, explain);
     v->call = NULL;
@@ -192,7 +193,7 @@ static void overdue(struct timer *t)
         env_after(v->api->opt.env, &v->overdue, NS_PER_S);
 }
 
-/* Send the piece; its memory is then used for the next one. */
+/* Send v->piece to the client, and reuse its buffer for the next piece of the snapshot. */
 static void send_piece(struct view_call *v)
 {
     uint64_t size = snapshot_stream_size(v->stream);
@@ -329,9 +330,10 @@ void api_begin_views(struct api *a)
         begin_if_stored(CONTAINER_OF(item, struct view_call, link));
 }
 
-/* Block the deletion of compacted revisions (the sweep) for this snapshot. If a sweep has already
- * waited too long, let it run first. Growth is measured from the first of several overlapping
- * snapshots; otherwise a chain of snapshots could block a sweep forever. */
+/* Keep compactions from deleting old revisions (the "sweep") while this snapshot is read. If a
+ * sweep is already waiting and the database has grown too much, let the sweep run first. When
+ * snapshots overlap, measure the growth from the start of the earliest one. Otherwise a series of
+ * snapshots could block a sweep forever. */
 static void hold_sweep_if_allowed(struct view_call *v)
 {
     struct kv *kv = state_kv(v->api->state);
@@ -365,7 +367,8 @@ static struct view_call *new_view(struct api *a, struct rpc_call *call, enum vie
     state_request_flush(a->state);
     v->begun_ns = env_now_ns(a->opt.env);
     v->used_at_begin = bytes_used(a);
-    /* etcd 3.6 refuses a database with a storage version before 3.5. */
+    /* During a switch from etcd 3.4, label the snapshot as 3.5, because etcd 3.6 refuses older
+     * storage versions. */
     snprintf(v->version, sizeof(v->version), "%s",
              state_etcd_version(a->state) == 4 ? "3.5.0" : api_cluster_version(a));
     list_add_tail(&a->views, &v->link);

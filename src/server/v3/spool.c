@@ -251,8 +251,8 @@ static struct spool *fullest(struct spool *most)
     return most;
 }
 
-/* Queue the piece for writing to the file. Return false if there is no room and the data of s was
- * discarded. */
+/* Queue the piece for writing to the temporary file. If there is no room, spools are dropped, the
+ * largest first. Return false if `s` itself was dropped. */
 static bool file_piece(struct spool *s, struct piece *p)
 {
     struct spools *all = s->all;

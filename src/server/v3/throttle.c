@@ -19,11 +19,11 @@
 enum ticket_state {
     TICKET_WAITING,
     TICKET_PREPAID, /* a large request has paid its estimated cost, and its body is arriving */
-    TICKET_REFUSED, /* the request creates a watch; throttle_watch_begin reports the refusal */
+    TICKET_REFUSED, /* refused watch creation, reported by throttle_watch_begin */
 };
 
-/* Throttling state of a request (rpc_gated.ticket). A request that passes immediately at its real
- * cost has no ticket. */
+/* Throttling state of a request (rpc_gated.ticket). There is no ticket if the request's exact cost
+ * was known on arrival and it did not have to wait. */
 struct ticket {
     enum ticket_state state;
     struct list link; /* in a lane (one of the user's queues), while waiting */
@@ -71,8 +71,8 @@ static struct user_load *find_caller(struct throttle *t, struct rpc_call *call)
     return u;
 }
 
-/* Return the call's user with current limits, or NULL if the call has no user. Such a call is
- * denied later, or needs no permission. */
+/* Return the call's user, after refreshing that user's limits. Return NULL if the call has no user.
+ * Such a call either needs no permission or is denied later. */
 static struct user_load *owner_of(struct throttle *t, struct rpc_call *call)
 {
     struct user_load *u = call->gated.owner;
@@ -90,8 +90,7 @@ static struct user_load *owner_of(struct throttle *t, struct rpc_call *call)
 
 /* ---- Refusals by any limit ---- */
 
-/* Callback for limits_report. The state machine also calls limits_report for the limits that it
- * enforces. */
+/* Callback of limits_report: a user exceeded a limit, here or in the state machine. */
 static void on_excess(void *arg, const struct limit_excess *e)
 {
     struct throttle *t = arg;
@@ -172,14 +171,14 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
     }
     if (!counts)
         user_conn_add(c, u);
-    /* Mark the connection already at LeaseGrant, so that it is not paused when the first renewal
-     * arrives. */
+    /* A connection that renews leases is never paused. Mark it as such at LeaseGrant already, so
+     * that the first renewal is not delayed. */
     c->renews = c->renews || call_is_method(call, METHOD_LEASE_GRANT);
     return true;
 }
 
-/* Check a request against the limits, starting at lane `first`. Returns the lane in which the
- * request must wait, or PASSED. */
+/* Check a request against the user's limits. Each kind of limit has a queue (lane); the checks run
+ * in lane order, starting at `first`. Return the lane in which the request must wait, or PASSED. */
 static enum user_lane check_from(enum user_lane first, struct rpc_call *call,
                                  const struct request_cost *cost, uint64_t now)
 {
@@ -220,8 +219,9 @@ static void drop_ticket(struct rpc_call *call)
     free(k);
 }
 
-/* Refuse a request. Returns false if the request must still be delivered: ending a watch stream
- * would also end the watches that are within the limits. */
+/* Refuse a request and return true. For a request on a watch stream, only record the refusal and
+ * return false; the caller must still deliver the request. Failing the call would also end the
+ * stream's other watches. */
 static bool refuse(struct rpc_call *call, enum pb_limit_kind cause)
 {
     struct user_load *u = call->gated.owner;
@@ -271,7 +271,7 @@ static void wake_by(struct user_load *u, uint64_t due_ns)
         timer_start(u->all->env->timers, wake, due_ns);
 }
 
-/* Return the time at which the first request of a lane is expected to pass, or else to time out. */
+/* Return when the first request of a queue will be allowed or time out, whichever is earlier. */
 static uint64_t due_ns_of(const struct ticket *k, enum user_lane lane, uint64_t now)
 {
     struct user_load *u = k->call->gated.owner;
@@ -309,13 +309,14 @@ static bool expires(struct user_load *u, const struct ticket *k, uint64_t now)
     struct user_queues *q = &u->queues;
     if (now - k->since_ns < DELAY_NS || now < q->next_expiry_ns)
         return false;
-    /* Timers have a resolution of one millisecond. */
+    /* Timers can be a millisecond late, so allow catching up on that much time. */
     q->next_expiry_ns = max_u64(q->next_expiry_ns, now - NS_PER_MS) + EXPIRY_NS;
     return true;
 }
 
-/* Report whether the first request in LANE_RETRY may continue. This lane only delays requests and
- * never refuses one, because the request may be within the user's limits. */
+/* Report whether the first request in LANE_RETRY may continue. This queue slows down a user whose
+ * requests were refused very often. It never refuses a request itself, because this request may be
+ * within the user's limits. */
 static bool may_retry(struct user_load *u, const struct ticket *k, uint64_t now)
 {
     struct user_queues *q = &u->queues;
@@ -327,7 +328,7 @@ static bool may_retry(struct user_load *u, const struct ticket *k, uint64_t now)
     return true;
 }
 
-/* Pass, move or refuse the first request of a lane. Returns false if it must go on waiting. */
+/* Run, requeue or refuse the first request of a queue. Return false if it must keep waiting. */
 static bool serve_first(struct user_load *u, enum user_lane lane, struct ticket *k, uint64_t now)
 {
     struct rpc_call *call = k->call;
@@ -383,8 +384,9 @@ static bool has_room(const struct user_load *u, size_t bytes, size_t factor)
             q->bytes + bytes <= factor * THROTTLE_WAITING_BYTES_MAX);
 }
 
-/* Each immediate refusal adds a millisecond to the pause of the user's connections. The pauses
- * vary, so that the connections do not all resume in one iteration of the event loop. */
+/* Stop reading from a connection whose request was refused without waiting. Each such refusal
+ * lengthens the user's pause by a millisecond. The pause is randomized, so that the user's
+ * connections do not all resume at once. */
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
     uint64_t *until = &u->queues.paused_until_ns;
@@ -434,7 +436,7 @@ static bool settle(struct ticket *k, const struct request_cost *cost, size_t byt
         k->estimated = false;
         return true;
     }
-    /* A transaction's estimate includes no reads, so its reads must still pass the read limit. */
+    /* A transaction's estimate had no reads, so check its actual reads against the limit now. */
     struct request_cost paid = *cost;
     struct request_cost owed = {0};
     if (k->cost.amount[RATE_READS] == 0) {
@@ -450,11 +452,11 @@ static bool settle(struct ticket *k, const struct request_cost *cost, size_t byt
     return owed.amount[RATE_READS] > 0 && arrive(call, &owed, bytes, false);
 }
 
-/* Report whether root is calling the Auth service. Such calls are exempt from limits, because `moat
- * access apply` makes many of them and is the command that corrects a wrong limit.
+/* Report whether root is calling the Auth service. Such calls are exempt from limits: `moat access
+ * apply` makes many of them, and that command is needed to correct a wrong limit.
  *
- * holds() also skips the internal calls of a lock or an election, because the client's own request
- * has already been charged. */
+ * The KV calls that the Lock and Election services make internally are also exempt (see holds()),
+ * because the client's own request has already been charged. */
 static bool is_administration(struct throttle *t, struct rpc_call *call)
 {
     return t->by_user &&
@@ -527,8 +529,9 @@ static void read_settings(struct throttle *t)
     t->counting = auth_is_enabled(state_auth(s));
     t->by_user = t->counting && sets_limits(limits_document(s));
     t->gate.wants_sizes = t->by_user;
-    /* With tenants, let the memory budget evict connections, because no user's share covers
-     * incomplete requests or anonymous and exempt calls. */
+    /* If `tenants` is set, allow closing connections when memory runs short. Per-user memory limits
+     * are not enough, because they do not cover incomplete requests, anonymous calls, or calls that
+     * are exempt from limits. */
     if (t->api->opt.budget)
         t->api->opt.budget->evicts = limits_has_tenants(s);
 }

@@ -32,7 +32,8 @@ static bool is_permanent_user(struct api *a, struct slice name)
            !slice_has_prefix(name, SLICE_LIT("invite-"));
 }
 
-/* A refusal is outdated once the limit has changed, or the user has freed space. */
+/* Report whether the user's most recent refused request would still be refused. Assume not if the
+ * limit has changed or the user has freed space since. */
 static bool is_still_refused(struct api *a, const struct user_load *u, uint64_t now_ns)
 {
     const struct user_refusal *r = &u->refusal;
@@ -41,7 +42,8 @@ static bool is_still_refused(struct api *a, const struct user_load *u, uint64_t 
     const struct user_limits limits = limits_of(a->state, u->name);
     if (!limits.enforce || limits.max[r->kind] != r->limit)
         return false;
-    /* During a deferred delete, measuring the usage would block the event loop. */
+    /* Do not measure the usage while the keys of a large, ended lease are still being deleted in
+     * the background. That would block the event loop. */
     return kv_is_deferring(state_kv(a->state)) || user_load_stored(u, r->kind) >= r->stored;
 }
 

@@ -35,8 +35,9 @@ static enum etcd_error check_root(struct state *s, struct slice name)
     return auth_may(state_auth(s), &who, AUTH_ROOT, (struct slice){0}, (struct slice){0}, &why);
 }
 
-/* Free the idle entries of users that do not exist. Otherwise the map would grow forever, because
- * certificates can have any name and users can be deleted. */
+/* Free the idle entries whose name is not an existing user. Such entries come from deleted users
+ * and from client certificates, which can have any name. Without this, the map would grow
+ * forever. */
 static void sweep(struct user_loads *all)
 {
     for (struct user_load *u = user_load_after(all, NULL), *next; u; u = next) {

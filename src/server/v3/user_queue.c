@@ -16,8 +16,8 @@ void user_queue_init(struct user_queue *t)
     t->served = 0;
 }
 
-/* A new user starts as if it had just been served, so that it does not overtake the waiting
- * users. */
+/* A user with no other queued item is treated as just served, so that it does not overtake the
+ * users who are already waiting. */
 void user_queue_add(struct user_queue *t, struct user_queue_item *item, struct slice user,
                     uint64_t origin)
 {

@@ -27,7 +27,8 @@ void user_share_release(struct api *a, struct user_share_charge *c)
     *c = (struct user_share_charge){0};
 }
 
-/* Return the call's user if a memory share applies to that user. Otherwise return NULL. */
+/* Return the call's user if the per-user memory limit applies to that user. Otherwise return
+ * NULL. */
 static struct user_load *sharer_of(const struct api *a, const struct rpc_call *call)
 {
     struct user_load *u = call->gated.owner;
@@ -44,8 +45,8 @@ static uint64_t max_for(const struct http_budget *b, enum user_share_use use)
     return (is_short ? b->max / SHARE_DIVISOR_SHORT : b->max / SHARE_DIVISOR) / 2 * use;
 }
 
-/* Return the bytes that the call may still use: its own reservation plus the rest of its user's
- * share. */
+/* Return how many bytes the call may still use: the bytes reserved for it, plus what is left of its
+ * user's memory limit. */
 static size_t room_of(const struct api *a, const struct rpc_call *call, const struct user_load *u,
                       enum user_share_use use)
 {
@@ -96,9 +97,10 @@ bool user_share_admit(struct api *a, struct rpc_call *call, struct slice message
 
 /* ---- Visited keys ---- */
 
-/* Charge the visited keys to the user's read bucket, which delays the next reads. Writes and locks
- * do not wait for that bucket, so a second bucket (u->visits) with only these charges decides
- * whether a request may visit many keys. */
+/* Charge the keys that a request visits to the user's token bucket for reads, which delays later
+ * reads. Writes and locks can also visit many keys, but never wait for that bucket. So the visits
+ * are also charged to a second bucket, u->visits, and the request is refused if that one is
+ * exhausted. */
 bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
 {
     struct user_load *u = call->gated.owner;
@@ -124,8 +126,9 @@ bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
     return true;
 }
 
-/* History is charged to a separate bucket that only delays watches. It must not cause refusals,
- * because other users' writes lengthen the history. */
+/* Charge the past events that a watch replays. They have their own token bucket, which delays
+ * watches but never causes a refusal, because the amount of history also depends on other users'
+ * writes. */
 bool user_share_pay_replay(struct user_load *u, uint64_t reads)
 {
     uint64_t now = env_now_ns(u->all->env);
@@ -140,9 +143,9 @@ bool user_share_pay_replay(struct user_load *u, uint64_t reads)
     return true;
 }
 
-/* Return the cost of an operation, or zero if an expensive operation is not authorized. A charge or
- * refusal would reveal the size of keys that the caller may not read. The request is denied
- * later. */
+/* Return the cost of an operation. Return zero if it is expensive and the caller lacks permission
+ * for it; the request is denied later anyway. Charging or refusing it here would reveal the size of
+ * data that the caller may not read. */
 static struct work_cost cost_of(struct api *a, struct rpc_call *call, struct pb_request_op op)
 {
     const struct pb_txn_request txn = {.success = &op, .success_n = 1};
@@ -169,8 +172,8 @@ bool user_share_admit_op(struct api *a, struct rpc_call *call, struct pb_request
         return true;
     const struct user_load *u = sharer_of(a, call);
     const struct work_cost cost = cost_of(a, call, op);
-    /* Unlike work_is_within_limit, this limit does not grow with the number of other users'
-     * keys. */
+    /* This limit depends only on the request's own largest range. The limit in work_is_within_limit
+     * is not enough, because it grows with the keys of all users. */
     if (u && u->limits.enforce && cost.visits > WORK_VISITS_MIN + cost.widest * WORK_VISITS_PER_KEY)
         return refuse(call, "the transaction would read too many keys or values; split it");
     if ((cost.response > 0 && !user_share_admit_bytes(a, call, cost.response)) ||

@@ -10,7 +10,8 @@
 
 /* ---- One user ---- */
 
-/* Return the user's load as counted on this member. This is cheap, unlike add_state. */
+/* Return the user's activity as counted on this member. This is cheap, unlike add_state, which
+ * measures stored data. */
 static struct pb_user_usage load_of(struct api *a, struct slice name)
 {
     struct user_load *u = user_load_find(&a->throttle.users, name);
@@ -34,7 +35,7 @@ static struct pb_user_usage load_of(struct api *a, struct slice name)
                                   .reported = u->outcomes[OUTCOME_REPORTED]};
 }
 
-/* Add the replicated part: stored data, leases and limits. */
+/* Add the values that are the same on all members: the user's stored data, leases and limits. */
 static void add_state(struct api *a, struct arena *arena, struct pb_user_usage *out)
 {
     const struct user_usage stored = limits_usage(a->state, out->name);

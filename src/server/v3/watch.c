@@ -11,20 +11,22 @@
 #include <stdlib.h>
 
 #define RETRY_MS 100u
-#define NO_WATCH (-1) /* watch_id of responses that concern no watch, or all watches of a stream   \
-                       */
+#define NO_WATCH                                                                                   \
+    (-1) /* watch_id of responses that concern no watch, or all watches of a stream                \
+          */
 
 struct watch {
-    struct watcher watcher; /* closed after a cancel for compaction, but `id` stays in use */
+    /* If compaction cancels the watch, `watcher` is closed but `id` stays in use. */
+    struct watcher watcher;
     struct watch_stream *stream;
-    struct user_load *user; /* the user for whom the watch counts; may be NULL */
+    struct user_load *user; /* whose watch limit this watch counts against; may be NULL */
     int64_t id;
     int64_t start;   /* the requested start revision */
     int64_t created; /* the store's revision when the watch was created */
     int64_t sent;    /* all events up to this revision have been sent */
     bool scan_paid;
     struct user_share_charge charged;
-    uint64_t authorized; /* the limits_generation at which its user was last allowed to read */
+    uint64_t authorized; /* limits_generation() at the last permission check */
     bool denied; /* its user has lost the permission, and the watch is about to be canceled */
     bool progress_notify;
     bool told; /* events were sent since the last progress interval */
@@ -42,7 +44,9 @@ struct watch_stream {
     const struct watch *behind; /* a watch that was last found lagging, or NULL */
     struct timer progress;
     struct timer
-        retry;    /* resumes or revokes stopped watches when no `drained` callback will come */
+        /* Restarts paused watches, or cancels denied ones, if no `drained` callback is going to do
+         * so. */
+        retry;
     bool stopped; /* some watches are stopped and must be restarted */
     uint64_t interval_ns;
     struct buf user; /* the user who opened the stream; the token may have expired since */
@@ -67,9 +71,9 @@ static void respond(struct watch_stream *s, struct pb_watch_response *msg)
     respond_with(s, api_header(s->api), msg);
 }
 
-/* Answer a failed create request with both `created` and `canceled` set. Anyone can open a stream
- * with an invalid token, so with `tenants` only authenticated users see the revision and IDs in the
- * header. */
+/* Answer a failed create request with both `created` and `canceled` set. If `tenants` is set and
+ * the caller is not authenticated, send an empty header. Anyone can open a watch stream, and must
+ * not learn the revision or the cluster's IDs that way. */
 static void send_refusal(struct watch_stream *s, const char *reason)
 {
     bool stranger = limits_has_tenants(s->api->state) &&
@@ -81,7 +85,8 @@ static void send_refusal(struct watch_stream *s, const char *reason)
                                              .cancel_reason = slice_str(reason)});
 }
 
-/* Send a cancel response. Its header has the last revision whose events were all sent. */
+/* Send a cancel response. The header's revision is the one up to which the client has received all
+ * events. */
 static void send_canceled(struct watch *w, struct slice reason)
 {
     struct pb_response_header header = api_header(w->stream->api);
@@ -151,8 +156,10 @@ static struct watch *watch_of(struct watcher *w)
 }
 
 /* Check the watch's permission again if users or roles have changed. etcd checks it only when the
- * watch is created. Anonymous watches on a learner are denied once authentication is on, because a
- * lagging learner may have accepted them long after it was enabled. */
+ * watch is created.
+ *
+ * A lagging learner may accept an anonymous watch long after the cluster has enabled
+ * authentication. So on a learner, anonymous watches are denied as soon as authentication is on. */
 static bool is_authorized(struct watch *w)
 {
     struct watch_stream *s = w->stream;
@@ -171,8 +178,9 @@ static bool is_authorized(struct watch *w)
     return !w->denied;
 }
 
-/* Charge one read for each batch of past events. The first batch also pays for scanning all
- * revisions. Return false if the watch must wait. */
+/* Charge the user for a watch that replays past events: one read per batch of events. With the
+ * first batch, also charge for scanning all the past revisions. Return false if the watch must
+ * wait. */
 static bool pay_for_history(struct watch *w)
 {
     int64_t revisions = w->created + 1 - w->watcher.at.main;
@@ -364,8 +372,8 @@ static const char *validate_create(struct watch_stream *s, const struct pb_watch
     return refusal(s);
 }
 
-/* Count the new watch towards the user's limits, or refuse it. A watch response has no trailer, so
- * the explanation is appended to etcd's error text. */
+/* Count the new watch towards the user's limits, or refuse it. The reason for a refusal is appended
+ * to etcd's error text, because the stream stays open and no gRPC trailer can carry it. */
 static bool count_watch(struct watch_stream *s, struct user_load **user)
 {
     char explain[USER_LOAD_TEXT_MAX];
@@ -487,8 +495,8 @@ static void progress_due(struct timer *t)
 
 /* ---- The stream ---- */
 
-/* Cancel a watch whose user has lost the permission. Its ID stays in use, as after a cancel for
- * compaction. */
+/* Cancel a watch whose user has lost the permission. The watch ID stays in use, as it does when
+ * compaction cancels a watch. */
 static void revoke(struct watch *w)
 {
     char text[ERR_TEXT_MAX];

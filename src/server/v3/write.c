@@ -148,8 +148,8 @@ static bool handle_excess(const struct write *w, struct state_reply *reply, enum
     return true;
 }
 
-/* Charge the user for stored values that the write wrote again. Look up the user again, because the
- * client may have disconnected. */
+/* Charge the user for the stored values that puts with ignore_value wrote again. Look up the user
+ * again, because the client may have disconnected. */
 static void count_rewritten(const struct write *w, uint64_t bytes)
 {
     struct auth_who who;
@@ -211,8 +211,8 @@ static void propose(struct write *w, const struct auth_who *who, uint32_t field,
                                      .deletes = deletes,
                                      .origin = rpc_call_origin(w->call)};
     struct rpc_call *call = w->call;
-    /* The proposal has copied the request, so free the message. On false, the call has already
-     * ended. */
+    /* If member_propose succeeds, it has copied the request, so free the message. If it fails, the
+     * call has already ended. */
     if (member_propose(w->api->member, &w->proposal, &r))
         rpc_message_done(call);
 }
@@ -229,11 +229,11 @@ static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t 
     return size_is_allowed(a->member, &who, field, request);
 }
 
-/* Exempt a certificate-only client from the auth revision check. Normally a write fails if any user
- * or role changes before it is applied, and the client logs in again. A client with only a
- * certificate has no login to repeat, and every invitation changes the users. Its write is still
- * checked against the permissions in force when it is applied. Without --grpc-gateway-cert-auth,
- * moat behaves like etcd. */
+/* Exempt a client that authenticates only by certificate from the auth revision check. Normally a
+ * write fails if any user or role changes before it is applied, and the client logs in again. This
+ * client has no login to repeat, and users change often, because every invitation creates one. Its
+ * write is still checked against the permissions in force when it is applied. The exemption applies
+ * only with --grpc-gateway-cert-auth; otherwise moat behaves like etcd. */
 static void exempt_certificate(const struct api *a, const struct rpc_call *call,
                                struct auth_who *who)
 {
