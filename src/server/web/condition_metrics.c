@@ -31,7 +31,8 @@ static const struct {
                    "The time since the leadership was handed to the present leader."},
 };
 
-/* The samples of a family must be adjacent, so each family is collected separately. */
+/* Prometheus requires all samples of a metric family to be adjacent, so each family has its own
+ * buffer. */
 struct samples {
     struct buf of[FAMILY_COUNT];
 };
@@ -91,7 +92,7 @@ void condition_metrics(const struct api *a, struct buf *out)
     const struct members *ms = state_members(a->state);
     struct member_reports all = {.v = mem_zalloc((ms->n + 1) * sizeof(*all.v))};
     struct samples s = {0};
-    /* a single-member cluster may have no stored members */
+    /* Run at least once: in a single-member cluster, the stored member list may be empty. */
     for (size_t i = 0; i == 0 || i < ms->n; i++) {
         struct member_report *r = &all.v[all.n];
         r->id = ms->n > 0 ? ms->v[i]->m.id : a->opt.self.id;

@@ -1,5 +1,5 @@
-/* With `tenants` (db/state/limits.h), /metrics and /debug/vars on a client listener are served only
- * to users. A caller logs in as in the v2 API: by certificate, password or token. */
+/* If the `tenants` setting is on (db/state/limits.h), /metrics and /debug/vars on a client listener
+ * require authentication. A caller logs in as in the v2 API: by certificate, password or token. */
 #include "server/v2/call.h"
 #include "server/v2/rights.h"
 #include "server/web/inner.h"

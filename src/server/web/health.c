@@ -38,7 +38,7 @@ static bool is_serializable(const struct rpc_http_request *req)
     return form_has(&req->form, "serializable", SLICE_LIT("true"));
 }
 
-/* Return a reason why /health fails regardless of the linearizable read, or NULL. */
+/* Return a reason why /health fails that is known without a linearizable read, or NULL. */
 static const char *known_reason(const struct web *w, const struct rpc_http_request *req)
 {
     const struct api *a = w->api;
@@ -65,7 +65,8 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
-    if (*member_warning(a->member)) /* also shown on a member that has a quorum and is healthy */
+    /* Report a data conflict even if this member is healthy because a quorum shares its history. */
+    if (*member_warning(a->member))
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
     JSON_WRITE(&out.body, JSON_PROTO, "health", STR(healthy ? "true" : "false"), "reason",

@@ -109,7 +109,7 @@ static void write_known_peers(const struct api *a, struct buf *out)
     static const char name[] = "etcd_network_known_peers";
     const struct members *ms = state_members(a->state);
     metric_family(out, name, METRIC_GAUGE, "The current number of known peers.");
-    /* a single-member cluster may have no stored members */
+    /* Run at least once: in a single-member cluster, the stored member list may be empty. */
     for (size_t i = 0; i == 0 || i < ms->n; i++) {
         char labels[64];
         snprintf(labels, sizeof(labels), "Local=\"%llx\",Remote=\"%llx\"",
@@ -143,8 +143,8 @@ static void write_flag(struct buf *out, const char *name, bool value, const char
     metric_sample(out, name, "", value);
 }
 
-/* Write the metrics of a switch from etcd, which exist only until the takeover. `moat doctor` uses
- * them because reading them needs no login. */
+/* Write the metrics about a switch from etcd to moat. They exist only until moat has taken over the
+ * cluster. `moat doctor` uses them because reading them needs no login. */
 static void write_switch(const struct api *a, struct buf *out)
 {
     struct switch_status status;

@@ -29,7 +29,8 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     struct json_writer w = json_begin(&out.body, JSON_PROTO);
     JSON_PUT(&w, "etcdserver", STR(v), "etcdcluster", STR(cluster), "storage", STR(cluster), "moat",
              STR(MOAT_VERSION), "moat_cluster", HEX64(a->opt.cluster_id));
-    /* requested by a server that is about to bootstrap a cluster */
+    /* A server that is about to bootstrap a cluster asks with ?complete, to learn whether this
+     * cluster has ever held keys. */
     if (slice_is(req->query, "complete"))
         JSON_PUT(&w, "moat_has_keys", BOOL(state_had_keys(a->state)));
     if (rpc_http_trusts(req))
@@ -38,9 +39,10 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
-/* Report whether this member's list is reliable enough to serve. A list from before this member was
- * added would mislead a joining server. An initial member lists only itself until the cluster has
- * elected a leader; a caller can reject such a partial list with ?complete. */
+/* Report whether this member's copy of the member list may be served. It may not if the copy is
+ * older than this member's own addition, because that would mislead a joining server. In a new
+ * cluster, a member lists only itself until a leader is elected. With ?complete, that partial list
+ * is not served either. */
 static bool knows_members(const struct api *a, struct slice query)
 {
     if (slice_eq(query, SLICE_LIT("complete")) && state_members(a->state)->n == 0 &&
