@@ -94,9 +94,9 @@ static enum rc copy_stopped(const struct copying *c)
 
 /* ---- Copying from a running server ---- */
 
-/* Verify that --endpoints leads to the cluster that owns the data directory. There is no default
- * endpoint: all servers with default flags have the same cluster ID, so a wrong server could pass
- * this check. */
+/* Verify by cluster ID that --endpoints leads to the cluster that owns the data directory. The user
+ * must give --endpoints explicitly. A default endpoint could reach an unrelated server and still
+ * pass this check, because all servers with default flags have the same cluster ID. */
 static enum rc check_server(const struct copying *c, const struct import_live_options *live)
 {
     struct pb_status_response status = {0};
@@ -204,7 +204,8 @@ static enum rc copy(const struct copying *c)
     return rc;
 }
 
-/* Move the complete copy out of the work directory. It has the layout of the original. */
+/* Move the finished copy from the work directory to the backup directory. The copy has the same
+ * directory layout as the original. */
 static enum rc publish(const struct copying *c)
 {
     const char *dir = c->what->backup_dir;

@@ -209,7 +209,8 @@ static enum rc replicate_changes(struct live *v)
     timer_start(v->remote.loop.timers, &v->tick, blocking_now_ns() + TICK_NS);
     v->remote.loop.stop_fd = v->signals;
     enum rc rc = v->opt->until_caught_up ? RC_OK : follow_until(v, 0);
-    (void)process_take_stop(v->signals); /* a second signal cancels the remaining requests */
+    /* Consume the first stop signal, so that only a second one cancels the remaining requests. */
+    (void)process_take_stop(v->signals);
     /* Before finishing, copy all changes up to the source's current revision. */
     struct pb_response_header last = {0};
     if (rc == RC_OK) {

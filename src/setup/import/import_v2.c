@@ -231,8 +231,8 @@ static struct client_v2_call *write_leaf(struct copying *c, const struct client_
     return client_v2_keys_begin(c->to.client, &op);
 }
 
-/* Start setting a directory's TTL. This is done last, because a directory that expired during the
- * import would be created again without a TTL. */
+/* Start setting a directory's TTL. This is done last. Otherwise the directory could expire during
+ * the import, and writing its next key would recreate it without a TTL. */
 static struct client_v2_call *write_time(struct copying *c, const struct client_v2_node *node)
 {
     uint64_t left_s = ttl_left(c, node);
@@ -347,8 +347,8 @@ static enum rc await_server(struct copying *c)
 
 /* ---- The report ---- */
 
-/* Report whether this is an in-order (queue) key whose number is higher than the destination's
- * index. */
+/* Report whether this is a v2 in-order key (named by a 20-digit index) whose number is higher than
+ * `index`, the destination's current index. */
 static bool is_ahead(struct slice key, uint64_t index)
 {
     char digits[IN_ORDER_DIGITS + 2];
