@@ -19,8 +19,8 @@ static struct layer *on_started(void *arg, struct io_conn *c)
     return bastion_dial_attach(arg);
 }
 
-/* Run --ssh-command for a dial. The command does not report whether its channel was opened, so only
- * one target address can be tried. */
+/* Run --ssh-command to make one outgoing connection. The command does not report whether its SSH
+ * channel was opened, so there is no fallback to a second target address. */
 static void run_command(struct bastion *b, struct bastion_dial *d)
 {
     char text[ADDRESS_TEXT_MAX];
@@ -213,7 +213,7 @@ static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct e
         bastion_settings_unattend(host);
     struct keyring_offer *offer =
         keyring_offer_new(b->keyring, &(struct keyring_options){.host = host});
-    /* prompt now, before the logins count against RPC deadlines */
+    /* Ask for the passphrase now. During a login, the prompt would use up an RPC's deadline. */
     if (b->per_host && !b->unattended)
         keyring_offer_unlock_first(offer);
     if (keyring_offer_key(offer, 0).n == 0)
@@ -222,8 +222,9 @@ static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct e
     return why.n == 0 ? RC_OK : bastion_join_lines(err, RC_PERMISSION, buf_slice(&why));
 }
 
-/* With %h, check the key only if --ssh-id is given. The hosts are not known yet, and each may have
- * its own key in ssh_config. */
+/* Prepare for an SSH URL with %h, where each dialed host is its own SSH host. The user's key can be
+ * checked in advance only if --ssh-id names it. Otherwise ssh_config may choose a different key for
+ * each host, and the hosts are not known yet. */
 static enum rc prepare_per_host(struct bastion *b, struct err *err)
 {
     const struct tunnel_url any = {.url = "localhost", .id = b->url.id};

@@ -1,9 +1,9 @@
-/* Opens the SSH channel for one dial.
+/* Opens the SSH channel for one outgoing connection (a "dial").
  *
- * With %h, the SSH host is the machine that was dialed, and the server there may listen on loopback
- * or only on the dialed address. Loopback is tried first, because it needs no name lookup and no
- * firewall or NAT drops it silently. The working target is remembered, because sshd logs every
- * refusal. */
+ * If the SSH URL contains %h, moat logs in to the dialed machine itself. The server there may
+ * listen on loopback or only on the dialed address, so the channel has two possible targets.
+ * Loopback is tried first, because it needs no name lookup and no firewall or NAT drops it
+ * silently. The target that works is remembered, because sshd logs every refusal. */
 #include "core/base/mem.h"
 #include "ssh/client/bastion_inner.h"
 #include "ssh/client/direct.h"
@@ -40,7 +40,8 @@ static bool has_two_targets(const struct bastion_dial *d)
            !address_host_is_localhost(d->addr.name);
 }
 
-/* Return the entry for a port in own_name_ports, or NULL. Port 0 finds a free entry. */
+/* Find a port in own_name_ports, the ports that were last reached by the host's own name instead of
+ * loopback. Return NULL if it is not there. Port 0 finds a free entry. */
 static uint16_t *find_port(struct bastion_host *h, uint16_t port)
 {
     for (size_t i = 0; i < ARRAY_LEN(h->own_name_ports); i++)
@@ -71,7 +72,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
     if (d->opt.stall_ms != IO_STALL_NEVER)
         ssh_channel_limit_drain(c, d->opt.stall_ms ? d->opt.stall_ms : IO_WRITE_STALL_MS_MAX);
     if (has_two_targets(d)) {
-        /* no note, because the user did not choose the loopback name */
+        /* Do not show `note` (about a substituted loopback name), because moat, not the user, chose
+         * to connect to localhost. */
         remember_target(d, d->target);
     } else if (note && !b->noted) {
         AUTO(mem_free_at) char *line = mem_printf("note: %s", note);
@@ -83,8 +85,9 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 
 static void open_target(struct bastion_dial *d);
 
-/* Both targets were refused; report the more informative refusal. If sshd permitted one target, its
- * rules are probably right, and the usual cause is that the server on that port is not running. */
+/* Fail a connection after sshd refused both loopback and the dialed address. If only one of the two
+ * was prohibited, report the error of the other. sshd's rules are then probably right, and the
+ * usual cause is that no server is running on that port. */
 static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
 {
     char addr[ADDRESS_TEXT_MAX];
@@ -105,8 +108,9 @@ static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
     bastion_dial_fail(d, reports_last ? rc : d->failure.rc, (const char *)text.p);
 }
 
-/* Fail a dial to a listed host. Both "prohibited" and "connect failed" usually mean that the
- * member's server is stopped. */
+/* Fail a connection to a host from the cluster's host list (ssh/client/host_list.h). Whether sshd
+ * answered "prohibited" or "connect failed", the usual cause is that the member's server is
+ * stopped. */
 static void fail_listed(struct bastion_dial *d, bool permitted)
 {
     AUTO(mem_free_at)
@@ -166,7 +170,9 @@ void bastion_dial_cancel(struct bastion_dial *d)
 {
     if (d->opening) {
         direct_cancel(d->opening);
-        remember_target(d, BASTION_LOOPBACK); /* a firewall may silently drop the other target */
+        /* Try loopback first next time: a firewall may be silently dropping connections to the
+         * host's own address. */
+        remember_target(d, BASTION_LOOPBACK);
     }
     list_remove(&d->item);
     free(d);

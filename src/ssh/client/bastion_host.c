@@ -40,7 +40,7 @@ static void release(struct bastion_host *h)
 {
     struct list all;
     if (!h->link && h->failure.rc == RC_FOREIGN && bastion_refresh_begin(h->bastion))
-        return; /* the refreshed list may contain the host's key */
+        return; /* The host key is unknown. Wait for the updated host list, which may contain it. */
     list_init(&all);
     list_move_all(&all, &h->waiting);
     for (struct list *item; (item = list_pop(&all));) {
@@ -54,16 +54,17 @@ static void release(struct bastion_host *h)
 
 /* ---- Failures ---- */
 
-/* Report whether to suppress notices. An unattended program without a log, such as a starting
- * server, reports only the dial's error. */
+/* Report whether to suppress SSH notices. An unattended program that has no log, such as a server
+ * during startup, reports only the error of the failed connection. */
 static bool is_quiet(const struct bastion_host *h)
 {
     const struct bastion *b = h->bastion;
     return b->per_host && (b->unattended || b->has_list) && !b->env->log;
 }
 
-/* Log a failure, rate-limited. A command without a log already prints the dial's error, so it shows
- * only host key failures, which are too long for that error, and shows them once. */
+/* Log a failure, rate-limited. A command-line tool has no log and already prints the failed
+ * connection's error. In that case print only host key failures, once, because their text is too
+ * long to fit in that error. */
 static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     bool has_log = h->bastion->env->log;
@@ -113,12 +114,12 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     h->link = NULL;
     if (h->bastion->has_list)
         why = bastion_listed_closed(h, rc, why);
-    /* Do not log a normal close, which also happens when the server restarts its connections after
+    /* Do not log a normal close. One also occurs when the moat server reopens its connections after
      * a snapshot. */
     if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
         log_failure(h, rc, why);
     note_failure(h, rc, why);
-    if (was_ready) /* the waiting dials get a new session */
+    if (was_ready) /* an established session was lost: log in again for the waiting connections */
         env_after(h->bastion->env, &h->soon, 0);
     else
         release(h);
@@ -191,7 +192,7 @@ struct resolution {
     const char *name;
     bool unattended;
     struct bastion_settings settings;
-    uint64_t stamp; /* from host_list_resolve */
+    uint64_t stamp; /* changes when the host's list entry or the user's certificate does */
     struct err err;
 };
 
@@ -289,8 +290,8 @@ static void on_soon(struct timer *t)
     }
 }
 
-/* Close and free an idle host. The bastion is not notified when a member is removed; it only sees
- * that the member's connections end and no new dials arrive. */
+/* Close and free an idle SSH host. This is also how a removed cluster member's host is cleaned up:
+ * this module is not told about the removal, and only sees that the host is no longer used. */
 static void on_idle(struct timer *t)
 {
     struct bastion_host *h = CONTAINER_OF(t, struct bastion_host, idle);

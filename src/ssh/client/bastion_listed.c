@@ -1,16 +1,18 @@
 /* Decides when to log in to a host from a host list (ssh/client/host_list.h).
  *
- * The list and the certificate can change at any moment, so they are read again soon after a
- * failure. sshd penalizes failed logins, so a rejected login is retried early only if one of them
- * has changed. */
+ * The host list and the user's SSH certificate can change at any moment, so both are read again
+ * soon after a failure. sshd penalizes failed logins, so a rejected login is retried early only if
+ * the list or the certificate has changed. */
 #include "ssh/client/bastion_inner.h"
 
-/* The delay before a session is replaced grows by RELOGIN_STEP_MS each time, up to
- * RELOGIN_MS_MAX. */
+/* If sshd prohibits a channel, moat logs in again after a delay. The delay grows by RELOGIN_STEP_MS
+ * each time, up to RELOGIN_MS_MAX. */
 #define RELOGIN_STEP_MS 100u
 #define RELOGIN_MS_MAX  3000u
-#define REJECTIONS_MAX  12u /* each rejection adds BASTION_BACKOFF_MS to the pause */
-/* lower for members, because the quorum may depend on the next login */
+/* Each rejected login, up to this many, adds BASTION_BACKOFF_MS to the wait before the next. */
+#define REJECTIONS_MAX 12u
+/* The same limit for a cluster member. It is lower because the quorum may depend on the next
+ * login. */
 #define MEMBER_REJECTIONS_MAX 3u
 
 static uint64_t now_ns(const struct bastion_host *h)
@@ -55,7 +57,7 @@ const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char
     l->rejected_ns = now_ns(h);
     l->rejections +=
         l->rejections < (h->bastion->accepts_unlisted ? MEMBER_REJECTIONS_MAX : REJECTIONS_MAX);
-    /* the jump host or proxy may be the cause */
+    /* Keep the original error text if a jump host or proxy may have caused the failure. */
     if (rc == RC_INVALID || host->jump || host->proxy_url)
         bastion_join_lines(&l->rejection, rc, slice_str(why));
     else if (rc == RC_FOREIGN)

@@ -1,4 +1,5 @@
-/* Calls bastion_options.refresh on a thread: periodically, and early when a host is failing.
+/* Updates the host list and the user's SSH certificate by calling bastion_options.refresh on a
+ * thread. This happens periodically, and early when a host is failing.
  *
  * At exit, the program waits briefly for that thread, because sshd penalizes abandoned logins. */
 #include "ssh/client/bastion_refresh.h"
@@ -68,9 +69,10 @@ static void finish(struct bastion *b)
     }
 }
 
-/* Report whether a host's failure justifies an early refresh. If every host rejects the user, a
- * refresh would only add failed logins. A slow login counts only if a host that was dialed later
- * already works, because otherwise the network may just be slow. */
+/* Report whether a host's failure justifies updating the host list and certificate early. It does
+ * not if every host rejects the user, because the update would only add failed logins. A slow login
+ * counts only if a host that was dialed later already works; otherwise the whole network may be
+ * slow. */
 static bool has_trouble(struct bastion *b)
 {
     bool works = false;
@@ -112,7 +114,7 @@ void bastion_refresh_init(struct bastion *b, const struct bastion_options *opt)
 
 void bastion_refresh_note_login(struct bastion *b)
 {
-    /* Logins work again, so a long pause is no longer needed. */
+    /* Logins work again, so shorten the wait before the next refresh. */
     b->refresh.allowed_ns = min_u64(b->refresh.allowed_ns, in_ms(b, BASTION_BACKOFF_MS));
     if (has_trouble(b))
         (void)bastion_refresh_begin(b);

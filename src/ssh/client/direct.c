@@ -30,8 +30,8 @@ static void direct_free(struct direct *d)
 static void report_refusal(struct direct *d, enum ssh_refusal refusal, const char *text,
                            char *cause)
 {
-    /* Put a hub's additional explanation after the closing parenthesis, so that scripts can still
-     * match OpenSSH's "(open failed)". */
+    /* moat's SSH server (the hub) may append an explanation to "open failed". Print it after the
+     * closing parenthesis, so that scripts can still match OpenSSH's "(open failed)". */
     bool explained = slice_has_prefix(slice_str(text), SLICE_LIT(NO_REASON));
     int n = (int)strlen(explained ? NO_REASON : text);
     char *why = mem_printf("ssh: rejected: %s (%.*s)%s%s%s", ssh_refusal_text(refusal), n, text,
@@ -91,8 +91,9 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c)
     return layer;
 }
 
-/* Report whether the refusal applies to all three loopback names. Only a hub sends these reasons.
- * Trying another name would only add a line to the hub's log. */
+/* Report whether the refusal applies equally to localhost, 127.0.0.1 and ::1. Only moat's SSH
+ * server (the hub) sends these texts. Trying another of the names would only add a line to its
+ * log. */
 static bool is_final(const char *prohibition)
 {
     return strstr(prohibition, "grants: [") || strstr(prohibition, "forwarding is disabled") ||
@@ -128,7 +129,7 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
         report_refusal(d, refusal, text, NULL);
     } else if (d->next > 0 && d->opt.names == DIRECT_EXPLAIN) {
         report_refusal(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
-        /* sshd sends this text for every cause */
+        /* For a Unix socket, sshd says only "open failed", whatever the cause. */
     } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) {
         report_refusal(d, refusal, text,
                        mem_printf("the SSH server could not reach %s, or does not permit it "

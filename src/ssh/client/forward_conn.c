@@ -1,6 +1,6 @@
-/* One forwarded connection, implemented as a splice. Its front is the incoming connection and its
- * back is the target; one of them is a socket and the other a channel. Data that the front sends
- * before the target is connected is buffered in the splice. */
+/* One forwarded connection. A splice copies data between the incoming connection (the "front") and
+ * the target (the "back"). One of the two is a socket and the other an SSH channel. Data that
+ * arrives before the target is connected is buffered in the splice. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/wr.h"
@@ -16,7 +16,7 @@
 enum { FRONT, BACK };
 
 struct forward_conn {
-    struct layer greeter; /* handles the SOCKS handshake ahead of the splice's front */
+    struct layer greeter; /* handles the SOCKS handshake on the incoming connection */
     struct socks *socks;
     bool is_asking; /* the SOCKS request is not complete yet */
     struct tunnel *tunnel;
@@ -58,8 +58,8 @@ static void reply(const struct forward_conn *p, enum socks_reply how)
     splice_inject(p->splice, FRONT, buf_slice(&bytes));
 }
 
-/* Refuse the connection because no target will be connected. If the front is already closed, this
- * frees the connection. */
+/* Refuse an incoming connection without connecting it to a target. If the incoming side is already
+ * closed, this frees `p`. */
 PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, const char *fmt, ...)
 {
     struct forward_failure failure = tunnel_failure(p->tunnel, "");
@@ -147,7 +147,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 static void on_refused(void *arg, enum ssh_refusal refusal, const char *text, const char *why)
 {
     struct forward_conn *p = arg;
-    if (refusal == SSH_REFUSAL_LOST) { /* no data was sent yet, so another session can be used */
+    /* The SSH session was lost before any data was sent, so retry with another session. */
+    if (refusal == SSH_REFUSAL_LOST) {
         tunnel_changed(p->tunnel);
         wait_for_host(p);
         return;
@@ -201,9 +202,9 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
                p->target.port, why);
 }
 
-/* Report whether the permissions allow *addr. They are compared with the normalized name, which may
- * cover more addresses than a permission does. If all matching permissions narrow *addr to the same
- * address, replace *addr with it. */
+/* Report whether the PermitRemoteOpen entries allow *addr. The comparison uses normalized names, so
+ * "localhost" matches an entry for 127.0.0.1 although it could also reach ::1. Therefore replace
+ * *addr with the exact address that the matching entries allow, if they all agree on one. */
 static bool permits(const struct sshconf_texts *permissions, struct address *addr)
 {
     struct address agreed = *addr;
@@ -337,7 +338,9 @@ static void on_timeout(struct timer *t)
 {
     struct forward_conn *p = CONTAINER_OF(t, struct forward_conn, timeout);
     if (p->is_asking) {
-        (void)front_of(&p->greeter); /* attach the front, in case the client has sent nothing */
+        /* Attach the incoming connection to the splice. That has not happened yet if the SOCKS
+         * client has sent nothing. */
+        (void)front_of(&p->greeter);
         refuse_request(p);
     } else {
         reject_conn(p);

@@ -55,9 +55,10 @@ static void listen_on_path(struct forward *f, struct err *err)
                    path);
 }
 
-/* Listen on the addresses of the forward's host name. As in ssh, one free address is enough. An
- * address in use is still reported, because its owner would receive some of the forward's
- * connections. A retry adds the missing address family. */
+/* Listen on the addresses of the forward's host name. As in ssh, it is enough if one address can be
+ * bound. An address that is in use is still reported, because the other program would receive some
+ * of the forward's connections. When called again, bind only the address family (IPv4 or IPv6) that
+ * is still missing. */
 static void listen_on_port(struct forward *f, enum sshconf_log level, struct err *err)
 {
     static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
@@ -191,7 +192,9 @@ static void take_refusal(struct forward *f)
                                     : SSHCONF_LOG_INFO,
                "%s: remote port forwarding failed for listen %s\n%s: %s",
                is_fatal ? "Error" : "Warning", where, u->host->alias, f->failure.text);
-    f->listen.port = f->is->listen.port; /* if the server allocated the port, accept any other */
+    /* Restore the configured port. If that is 0, the server may allocate a different port next
+     * time. */
+    f->listen.port = f->is->listen.port;
     if (!f->has_listened)
         f->backoff.last_ms = TUNNEL_BACKOFF_MS_MAX;
     if (is_fatal)
@@ -227,8 +230,9 @@ static void request_remote_forward(struct timer *retry)
     struct ssh_session *s = server_conn_session(f->server);
     if (!s)
         return;
-    /* Send a probe first. Debug messages that arrive before its reply concern the login, and must
-     * not be taken as the reason for a refused forward. */
+    /* Before the first forward request, send a keepalive probe. The server's debug messages that
+     * arrive before the probe's reply concern the login, and must not be taken as the reason for a
+     * refused forward. */
     if (f->server->asked++ == 0)
         ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->server);
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_LISTEN, on_the_wire(f)}, on_answer, f);
@@ -295,7 +299,8 @@ void forwards_disconnected(struct server_conn *u)
     }
 }
 
-/* A hub has stopped or resumed a forward. The text is "ADDRESS: CAUSE", escaped for display. */
+/* Handle a notice from moat's SSH server (the hub) that it has stopped or resumed a remote forward.
+ * `text` is "ADDRESS: CAUSE", escaped for display. */
 static void take_change(struct server_conn *u, const char *text, bool resumed)
 {
     char name[ADDRESS_TEXT_MAX];

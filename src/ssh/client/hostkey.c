@@ -92,7 +92,8 @@ static bool refuse_changed(struct hostkey_verifier *t, const struct known_host *
                ssh_key_label(&t->key), t->fingerprint, ssh_key_label(&offending->key),
                offending->at.file, offending->at.line,
                ssh_key_fingerprint(&offending->key, fingerprint));
-    /* ssh would continue, but only for a shell */
+    /* With StrictHostKeyChecking=no, ssh would still log in but disable port forwarding. moat
+     * refuses the login, with ssh's message. */
     if (t->opt.host->strict_host_key_checking == SSHCONF_NO)
         buf_append_str(&t->refusal,
                        "Port forwarding is disabled to avoid man-in-the-middle attacks.\n" FAILED);
@@ -242,8 +243,8 @@ static bool fits_address(struct hostkey_verifier *t, enum hostkey_name name)
 static const struct known_host *find_unusable(const struct hostkey_verifier *t)
 {
     const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
-    /* Well-formed lines always count, because ssh can read them. Damaged lines do not count if one
-     * of them contains the server's key. */
+    /* If ssh could read such a line, return it. Otherwise return a damaged line, unless one of the
+     * damaged lines contains the key that the server presented. */
     for (size_t i = 0; i < known->n; i++)
         if (known->at[i].kind == KNOWN_HOST_UNUSABLE && !known->at[i].is_bad)
             return &known->at[i];
@@ -473,9 +474,9 @@ static bool is_this_machine(const struct hostkey_verifier *t)
            (strncmp(peer, "127.", 4) == 0 || strncmp(peer, "[::1]:", 6) == 0);
 }
 
-/* Parse the host certificate, if there is one. A signature that moat does not verify (SHA-1, or a
- * short RSA key) proves nothing, but the plain key may still be known. The CA is recorded anyway,
- * because it may be revoked. */
+/* Parse the host certificate, if there is one. If its signature is too weak (SHA-1, or a short RSA
+ * key), the certificate proves nothing. That is not an error, because known_hosts may list the
+ * plain key. The CA key is recorded even then, to check whether it is revoked. */
 static void take_certificate(struct hostkey_verifier *t)
 {
     struct err err = {0};

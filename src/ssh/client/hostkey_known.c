@@ -228,8 +228,8 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
     return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
 }
 
-/* Rank a host key algorithm; lower is better. The rank is the first of the host's names that has a
- * known key or CA for this algorithm. */
+/* Rank a host key algorithm; lower is better. known_hosts may list a host under several names (enum
+ * hostkey_name). The rank is the first name that has a key or CA for this algorithm. */
 static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algorithm)
 {
     enum hostkey_name otherwise = HOSTKEY_NAMES;
@@ -248,7 +248,8 @@ static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algo
                 continue;
             if (!hostkey_revocation(t, &h->key) && !hostkey_is_too_short(t, &h->key))
                 return name;
-            /* still prefer it, so that the error names the real cause */
+            /* The known key is revoked or too short. Still prefer its algorithm to those without a
+             * known key, so that the login fails with that reason. */
             otherwise = HOSTKEY_MISTAKE;
         }
     return otherwise;
@@ -283,8 +284,8 @@ void hostkey_read_known(struct hostkey_verifier *t)
     t->from_files = t->known[HOSTKEY_EXACT].n;
 }
 
-/* As in ssh, the output of the first KnownHostsCommand run determines only the algorithm order, and
- * is then discarded. */
+/* KnownHostsCommand has run once before the key exchange. As in ssh, that output only determines
+ * the order of host key algorithms, and is then discarded. */
 static void finish_order(struct hostkey_verifier *t)
 {
     t->algorithms = order_algorithms(t);

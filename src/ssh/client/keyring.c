@@ -428,7 +428,9 @@ bool keyring_offer_sign(struct keyring_offer *o, size_t number, const char *algo
     AUTO(mem_free_at) char *described = describe(id);
     user_notify(&o->user, false, "Server accepts key: %s", described);
     struct slice held = in_agent(o, &id->key);
-    if (held.n > 0) /* no fallback to the file, because the user may have refused in the agent */
+    /* If the agent fails to sign, do not fall back to the key file: the user may have declined the
+     * agent's confirmation prompt. */
+    if (held.n > 0)
         return agent_sign(o->agent, held, algorithm, data, out, &id->flaw) == RC_OK;
     const struct pki_key *key = unlock(o, id->path, &id->flaw);
     if (!key)
@@ -487,8 +489,8 @@ static void explain_keys(const struct keyring_offer *o, struct denial_facts *f, 
     }
 }
 
-/* Report whether the agent hides keys. After a session binding, it does not list the keys that
- * `ssh-add -h` restricts to other hosts. */
+/* Report whether the agent hides keys from this login. Once the agent has been told the destination
+ * host (session binding), it does not list the keys that `ssh-add -h` restricts to other hosts. */
 static bool agent_withholds_keys(const struct keyring_offer *o)
 {
     AUTO(buf_fini) struct buf all = {0};

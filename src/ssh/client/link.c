@@ -1,7 +1,7 @@
-/* A link first opens a stream to its host and then logs in over that stream. At any time it waits
- * for exactly one operation: a dial, a proxy handshake, the link to the jump host, a channel of
- * that link, or its own session. Giving up cancels that operation, and the link closes when the
- * operation has ended. */
+/* A link is one connection to an SSH host. It first opens a stream to the host and then logs in
+ * over that stream. At any time it waits for exactly one operation: a TCP connect, a proxy
+ * handshake, the login to a jump host, a channel through the jump host, or its own SSH session.
+ * Giving up cancels that operation, and the link closes when the operation has ended. */
 #include "ssh/client/link.h"
 
 #include "core/base/mem.h"
@@ -18,10 +18,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define LOOK_S 5u /* interval between timeout checks during a step */
+#define LOOK_S 5u /* seconds between checks whether a connection step has timed out */
 
 struct link {
-    struct link_options opt; /* opt.ops is NULL once the link that used this jump host has ended */
+    /* For a link to a jump host, opt.ops becomes NULL when the link that runs through it ends. */
+    struct link_options opt;
     struct env *env;
     struct address addr;
     struct proxy_connect_url proxy;
@@ -35,9 +36,9 @@ struct link {
     struct hostkey_verifier *hostkey_verifier;
     struct keyring_offer *offer; /* set from host key verification until the login completes */
     struct buf user_key;         /* the public key that signed last */
-    struct timer timer; /* checks the step's timeout, or closes the link once `why` is set */
-    uint64_t step_ns;   /* when the step began */
-    bool greeted;       /* the server's version string had arrived at the last check */
+    struct timer timer;          /* checks for a timeout, or closes the link once `why` is set */
+    uint64_t step_ns;            /* when the current step of connecting or logging in began */
+    bool greeted;                /* the server's version string had arrived at the last check */
     bool ready;
     enum rc rc; /* the first error that ended the link */
     char *why;  /* text for `rc`; NULL while the link has not failed */
@@ -131,7 +132,7 @@ static void on_acknowledge(void *arg)
 static uint32_t step_limit_s(struct link *l)
 {
     const struct sshconf_host *host = l->opt.host;
-    if (l->offer) /* as in ssh, ConnectTimeout ends with the key exchange */
+    if (l->offer) /* as in ssh, ConnectTimeout does not apply after the key exchange */
         return on_transit(l).failing ? LINK_STEP_S : LINK_ANSWER_S;
     if (host->connect_timeout_s > 0)
         return host->connect_timeout_s;
@@ -462,8 +463,8 @@ static void on_jump_ready(void *arg)
     begin_step(l);
 }
 
-/* Called only if the jump link closes before it is ready. Later, its channel closes first, which
- * ends this link. */
+/* Called only if the connection to the jump host fails before its login completes. After that
+ * login, a failure first closes the channel through the jump host, and that ends this link. */
 static void on_jump_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;

@@ -12,8 +12,8 @@
     "use the second field of the server's /etc/ssh/ssh_host_ed25519_key.pub, or of a hub's "       \
     "/etc/moat/hub/host_key.pub"
 
-/* Return the word after a key type name, and terminate it in place. If there is no type name,
- * return the whole text. */
+/* In text such as "ssh-ed25519 AAAA... comment", return the word after the key type, NUL-terminated
+ * in place. If there is no key type, return the whole text. */
 static char *find_base64(char *text)
 {
     for (char *word = text; *word;) {
@@ -35,7 +35,7 @@ static enum rc decode(const char *text, struct buf *out, struct err *err)
     if (text[at + strspn(text + at, "=")] == '\0') {
         if (base64_decode(slice_of(text, at), out) == RC_OK)
             return RC_OK;
-        at--; /* report the single character left after the last group */
+        at--; /* the length is invalid, so report the last character */
     }
     size_t before = at < SHOWN ? at : SHOWN;
     return err_set(err, RC_MALFORMED,

@@ -11,8 +11,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* A layer between the channel and the splice. The splice would close the channel once both
- * directions have ended, but the exit status arrives only after that. */
+/* Sits between the SSH channel and the splice that copies standard input and output, and keeps the
+ * channel open. The splice would close it once both directions have ended, but the command's exit
+ * status arrives only after that. */
 struct far_program {
     struct layer layer;
     struct layer_below below;
@@ -65,7 +66,7 @@ static void below_finish(struct layer_below *b)
 {
     if (CONTAINER_OF(b, struct far_program, below)->has_ended)
         below_end(b);
-    else /* nothing reads standard output any more */
+    else /* standard output was closed before the remote output ended */
         channel_of(b)->finish(channel_of(b));
 }
 
@@ -103,8 +104,8 @@ static void program_ended(struct layer *l)
     program_of(l)->has_ended = true;
     if (program_of(l)->above)
         program_of(l)->above->ops->ended(program_of(l)->above);
-    /* `ssh -W` exits at this point. moat does so only if standard input is a terminal; other input
-     * is forwarded until its end. */
+    /* The remote side has sent EOF. `ssh -W` would exit now. moat does so only if standard input is
+     * a terminal; otherwise it keeps forwarding the input until EOF. */
     if (program_of(l)->server->tunnel->opt.stdio && isatty(STDIN_FILENO))
         l->below->finish(l->below);
 }

@@ -208,8 +208,8 @@ static enum rc listen_at(struct relay *r, struct address at)
 
 /* ---- The other relay ---- */
 
-/* Return this relay's role. The relays exchange their roles to detect that both have the same
- * one. */
+/* Return this relay's role. The two relays exchange their roles, to detect the mistake that both
+ * listen or both connect. */
 static const char *own_role(const struct relay *r)
 {
     return r->opt.listen ? "--listen" : "--connect";

@@ -21,9 +21,10 @@
 
 enum { AS_TEXT = 't', AS_JSON = 'j', AS_PROBLEMS = 'p', STRICT = 's', WELL = '+', UNWELL = '-' };
 
-/* Return candidate directory `number` for status sockets, where 0 is the best. Return NULL if it is
- * missing, belongs to another user, or is writable by others. The caller frees the result. Queries
- * search all candidates, because a service and a shell often have different environments. */
+/* Return one of the three possible directories for status sockets: `runtime`/moat (number 0,
+ * preferred), /run/user/UID/moat (1) or /tmp/moat-UID (2). Return NULL if it is missing, belongs to
+ * another user, or is writable by others. The caller frees the result. A status query searches all
+ * three, because a service and a shell often have different environments. */
 static char *folder_of(uid_t uid, const char *runtime, unsigned number, bool make)
 {
     AUTO(mem_free_at) char *usual = mem_printf("/run/user/%u", uid);

@@ -44,7 +44,8 @@ struct tunnel_url tunnel_url_copy(const struct tunnel_url *url, struct arena *ar
                                .ignores_config = url->ignores_config};
 }
 
-/* Parse the URL. The user name is percent-decoded, so first replace "%%" in it with "%25". */
+/* Parse the URL. In the user name, "%%" stands for a literal "%". Rewrite it as "%25" first,
+ * because the parser percent-decodes the user name. */
 static enum rc split_url(const char *url, struct arena *arena, struct host_url *out,
                          struct err *err)
 {
