@@ -103,7 +103,9 @@ static const char *up_to_empty_entry(struct parser *p, const char *list)
 static enum rc set_expiry(struct parser *p, const char *value)
 {
     uint64_t expiry_s;
-    if (!sshconf_date(value, &expiry_s)) /* sshd's strptime allows spaces between the numbers */
+    /* sshd's strptime allows spaces between the numbers. So for a value with spaces, return
+     * RC_UNSUPPORTED, which means that sshd might accept the line. */
+    if (!sshconf_date(value, &expiry_s))
         return err_set(&p->why, strchr(value, ' ') ? RC_UNSUPPORTED : RC_INVALID,
                        "invalid expires time \"%.40s\": expected YYYYMMDD[HHMM[SS]][Z]", value);
     if (p->options.expiry_s == 0 || expiry_s < p->options.expiry_s)
@@ -136,7 +138,9 @@ static enum rc set_variable(struct parser *p, const char *value)
         return err_set(&p->why, RC_INVALID,
                        "invalid environment string: expected NAME=VALUE, with only letters, digits "
                        "and _ in NAME");
-    if (++p->variables > ENVIRONMENT_MAX) /* sshd does not count repeated names */
+    /* sshd does not count repeated names, so it might accept this line. RC_UNSUPPORTED reports
+     * that. */
+    if (++p->variables > ENVIRONMENT_MAX)
         return err_set(&p->why, RC_UNSUPPORTED, "too many environment strings: the limit is %u",
                        ENVIRONMENT_MAX);
     return RC_OK;
@@ -314,7 +318,9 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
         return err_set(err, p.why.rc, "bad principals options: %s", p.why.text);
     if (p.options.cert_authority)
         return err_set(err, RC_UNSUPPORTED, "cert-authority flag invalid here");
-    if (check_options(&p) != RC_OK) /* sshd chooses this line, and then refuses the certificate */
+    /* sshd would select this line and then refuse the certificate. Return RC_UNSUPPORTED, so that
+     * no later line is used instead. */
+    if (check_options(&p) != RC_OK)
         return err_set(err, RC_UNSUPPORTED, "bad principals options: %s", p.why.text);
     out->options = p.options;
     return RC_OK;

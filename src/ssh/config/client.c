@@ -98,7 +98,7 @@ enum rc sshconf_query_read_pipe(struct sshconf_query *query, struct arena *arena
         return RC_OK;
     if (read_pipe(query->file, &text, &why) != RC_OK)
         return err_set(err, why.rc, "Can't open user config file %s: %s", query->file, why.text);
-    buf_append_u8(&text, '\n'); /* an empty `piped` would mean that no pipe was read */
+    buf_append_u8(&text, '\n'); /* keep query->piped non-empty: empty means that no pipe was read */
     query->piped = arena_copy(arena, buf_slice(&text));
     return RC_OK;
 }
@@ -306,7 +306,8 @@ static struct sshconf_query query_for_jump(struct client_draft *d,
         sshconf_texts_add(
             &q.options, d->arena,
             arena_printf(d->arena, "ProxyJump %.*s", (int)(comma - h->jumps), h->jumps));
-    /* as with ssh -W; Match can test it */
+    /* ssh reaches a jump host with -W, which implies SessionType none. Set it too, because a Match
+     * line can test it. */
     sshconf_texts_add(&q.options, d->arena, "SessionType none");
     if (client_draft_shares_nothing(d))
         sshconf_texts_add(&q.options, d->arena, "ControlPath none");

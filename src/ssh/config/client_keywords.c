@@ -411,9 +411,10 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
             err, RC_INVALID,
             "keyword %s extra arguments at end of line: quote a value that contains spaces",
             s->keyword);
-    /* A line that has no effect is only validated. Skip even that for algorithm lists and for
-     * forwards with ${VAR}: a block for another host may use algorithms that only OpenSSH has, or a
-     * variable that is not set now. */
+    /* A line has no effect if its block does not apply or its keyword is already set. Such a line
+     * is only validated. Algorithm lists and forwards with ${VAR} are not even validated: a block
+     * for another host may use algorithms that only OpenSSH has, or a variable that is not set
+     * now. */
     if (!applies || !is_open(d, k))
         return k->kind == KIND_ALGORITHMS || (k->kind == KIND_FORWARD && strstr(s->rest, "${"))
                    ? RC_OK

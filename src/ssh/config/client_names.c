@@ -19,7 +19,7 @@ static void url_decode(char *text)
     size_t n = percent_decode(slice_str(text), PERCENT_PLUS_IS_SPACE, (uint8_t *)text, NULL).n;
     text[n] = '\0';
     for (size_t i = strlen(text); i < n; i += strlen(text + i))
-        text[i] = '\n'; /* replace a decoded NUL, so that validation rejects the name */
+        text[i] = '\n'; /* turn a decoded %00 into a newline, which validation rejects */
 }
 
 static void cut_last(char *text, char letter)
@@ -128,9 +128,9 @@ static bool is_permitted_cname(const struct client_draft *d, const char *name, c
     return false;
 }
 
-/* Look up `asked` in DNS. If it resolves, set the host name to `name`, or to its CNAME if that is
- * permitted. The connection is made to `asked`, so that the resolver's search domains cannot lead
- * to another host. */
+/* Look up `asked`, the form of `name` to send to DNS. If it resolves, set the host name to `name`,
+ * or to its CNAME if that is permitted. The connection is later made to `asked`, so that the
+ * resolver's search domains cannot lead to another host. */
 static bool try_name(struct client_draft *d, const char *asked, const char *name)
 {
     struct addrinfo *found = look_up(d, asked, AI_CANONNAME);

@@ -4,8 +4,8 @@
 #include <ctype.h>
 #include <inttypes.h>
 
-/* Keywords that are printed from client_draft.written, the copy that was saved before file names
- * and proxy settings were expanded. */
+/* Keywords whose values are printed as written, without expanding tokens. client_draft.written
+ * holds the unexpanded values. */
 #define AS_WRITTEN                                                                                 \
     "CertificateFile,GlobalKnownHostsFile,IdentityFile,IdentityAgent,ProxyCommand,ProxyJump,"      \
     "RemoteCommand"
@@ -141,7 +141,7 @@ void sshconf_host_print(const struct sshconf_host *host, struct buf *out)
     const struct client_draft *d = (const void *)host;
     buf_printf(out, "host %s", host->alias);
     for (const struct client_keyword *k = client_keywords; k->name; k++) {
-        /* --ssh-id replaces the identities after the configuration is read. */
+        /* If --ssh-id has replaced the configured IdentityFile list, print the replacement. */
         bool is_replaced = k->at == offsetof(struct sshconf_host, identity_files) &&
                            host->identity_files.at != d->identities;
         bool as_written = client_word_is(k->name, AS_WRITTEN) && !is_replaced;

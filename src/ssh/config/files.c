@@ -1,5 +1,6 @@
-/* Reads and replays configuration files. A record is a sequence of entries, each with a kind, a
- * name, a result code, and either the contents or the error message. */
+/* Reads configuration files and records each read, so that another process can repeat the reads
+ * without disk access. Each recorded entry has a kind, a name, a result code, and either the
+ * contents or the error message. */
 #include "ssh/config/files.h"
 
 #include "core/base/mem.h"
@@ -74,9 +75,9 @@ static enum rc check_modes(struct sshconf_files *f, const struct stat *st, const
                            : "other users can write to it; run chmod go-w on it");
 }
 
-/* Return the canonical path of an open file (the caller frees it), or NULL with errno set.
- * realpath(3) makes a system call for each component of each symlink, which can take seconds, so it
- * is only the fallback for /proc/self/fd. */
+/* Return the canonical path of an open file (the caller frees it), or NULL with errno set. Use
+ * /proc/self/fd if possible. realpath(3) is only the fallback, because it makes a system call for
+ * each component of each symlink, which can take seconds. */
 static char *real_path_of(int fd, const char *path)
 {
     char real[PATH_MAX];

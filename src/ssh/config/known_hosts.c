@@ -233,8 +233,8 @@ void known_hosts_collect(struct known_hosts *k, const char *name, const char *fi
     for (struct sshconf_at at = {file, 1}; text.n > 0; at.line++) {
         struct slice line = slice_take_until(&text, '\n');
         struct known_host h = {.at = at};
-        /* As in ssh, a NUL byte ends the text of a line. In a UTF-16 file, at most one character
-         * precedes the first NUL. */
+        /* As in ssh, a NUL byte ends the text of a line. If there is no space before the NUL,
+         * assume UTF-16, where at most one character precedes the first NUL. */
         struct slice head = slice_of(line.p, strnlen((const char *)line.p, line.n));
         struct slice tail = slice_skip(line, head.n);
         while (head.n > 0 && head.p[head.n - 1] == '\r')
@@ -372,9 +372,9 @@ enum rc known_hosts_add(const char *path, const char *name, const struct ssh_key
     return fd_write_all(c.fd, buf_slice(&line)) == RC_OK ? RC_OK : unwritable(path, err);
 }
 
-/* Remove `name` from the line h. Append to `out` the text before that line's names, then the
- * remaining names. Return the text still to be copied: the rest of the line, or the following lines
- * if no name remains. */
+/* Remove `name` from the host names of line `h`, while copying the file from `rest` to `out`. Copy
+ * everything up to the end of that line's names, and return the text that remains to be copied. If
+ * `name` was the line's only name, drop the whole line. */
 static struct slice cut_name(struct slice rest, const struct known_host *h, const char *name,
                              struct buf *out)
 {

@@ -63,8 +63,9 @@ static void note_utf16(const struct sshconf_lines *l, struct slice line)
                  command);
 }
 
-/* Return the part of the line before the first NUL byte. If that part is a single word, return
- * nothing: a UTF-16 line has at most one character there, which must not be used as a name. */
+/* Return the part of the line before the first NUL byte. If there is a NUL and only one word
+ * precedes it, return an empty slice. The line is then probably UTF-16, and its first character
+ * must not be mistaken for a name. */
 static struct slice usable_part(const struct sshconf_lines *l, struct slice line)
 {
     const uint8_t *zero = memchr(line.p, '\0', line.n);

@@ -12,7 +12,8 @@ static bool is_private(struct slice text)
     return text_contains(text, "PRIVATE KEY") || text_contains(text, "PuTTY-User-Key-File");
 }
 
-/* Each blob starts with a 32-bit length, which is AAAA in base64. */
+/* Report whether the value is key text rather than a file name. Every SSH public key starts with
+ * "AAAA" in base64, the start of a 32-bit length. */
 bool sshconf_public_key_is_inline(struct slice value)
 {
     return is_private(value) || text_contains(value, " AAAA") || text_contains(value, "\tAAAA") ||

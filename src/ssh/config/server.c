@@ -47,7 +47,7 @@ void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], st
             *(struct sshconf_strings *)field = (struct sshconf_strings){.at = line->at};
         else if (first)
             memcpy(field, &line->value, k->type->size);
-        /* never append a default to configured values */
+        /* For a list keyword, use the default only if no value was configured. */
         if (k->type->adds && (first || line->at.file))
             add(field, &line->value.strings, arena);
     }

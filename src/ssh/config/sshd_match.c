@@ -28,9 +28,9 @@ static bool has_long_pattern(struct slice list)
     return false;
 }
 
-/* Return true if this list could match more clients in OpenSSH 9.2 than in the hub. The hub splits
- * a line as OpenSSH 10 does, whereas 9.2 has no single quotes and also ends a word at '=', CR or a
- * closing quote. */
+/* Return true if this pattern list could match more clients in OpenSSH 9.2 than in moat. moat
+ * splits a Match line into words as OpenSSH 10 does. OpenSSH 9.2 does not recognize single quotes,
+ * and also ends a word at '=', CR or a closing quote. */
 static bool is_ambiguous(const char *list, const char *line)
 {
     const char *verbatim = strstr(line, list);

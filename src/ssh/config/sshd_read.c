@@ -21,8 +21,9 @@ struct reader {
     unsigned depth;
     unsigned lines;
     bool noted[SSHD_ABSENT_MAX];
-    bool turned_off[SSHD_ABSENT_MAX]; /* sshd_absent keywords disabled with -o */
-    /* sshd_absent keywords disabled by a global line, which overrides later global lines */
+    bool turned_off[SSHD_ABSENT_MAX]; /* unsupported keywords (sshd_absent) that -o turned off */
+    /* Unsupported keywords that a line outside any Match block turned off. Later such lines are
+     * ignored, because the first value wins. */
     bool off_first[SSHD_ABSENT_MAX];
     struct sshconf_notes *faults; /* if set, collects errors so that parsing can continue */
     struct err *err;

@@ -155,7 +155,8 @@ static void review_repeat(struct sshd *s, const struct sshd_line *line,
                           const struct sshd_line *first)
 {
     char where[SSHCONF_WHERE_MAX];
-    bool on_purpose = first->at.line == 0; /* -o is meant to override the file */
+    /* line 0 means a -o option, which is meant to override the file */
+    bool on_purpose = first->at.line == 0;
     if (!on_purpose && strcmp(first->setting.rest, line->setting.rest) != 0)
         WARN(s, line->at, "%s has no effect: only the first value is used, which is set at %s",
              line->keyword->name, sshconf_where(first->at, where));

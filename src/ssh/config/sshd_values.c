@@ -174,7 +174,8 @@ static bool parse_algorithms(struct sshd_line *line)
     }
     AUTO(mem_free_at) char *left = ssh_algorithms_select(purpose, first(line));
     AUTO(mem_free_at) char *all = ssh_algorithms_select(purpose, NULL);
-    if (*left || line->of->for_sshd || purpose == SSH_FOR_MAC) /* most ciphers need no MAC */
+    /* An empty list of MACs is allowed, because most ciphers need no MAC. */
+    if (*left || line->of->for_sshd || purpose == SSH_FOR_MAC)
         return set_string(line, arena_string(&line->of->arena, slice_str(left)));
     (void)err_set(line->cause, RC_INVALID,
                   "the list selects no supported algorithm; the hub supports: %s", all);
@@ -342,7 +343,8 @@ static enum rc add_permit(struct sshd_line *line, const char *word, struct err *
     if (use != SSHCONF_FOR_PATHS && (*word == '/' || strncmp(word, "unix:", 5) == 0))
         return err_set(err, RC_INVALID, "list socket paths in PermitStreamLocal%s instead",
                        use == SSHCONF_TO_OPEN ? "Open" : "Listen");
-    /* HOST/PORT is valid only in authorized_keys */
+    /* Reject any slash. The legacy syntax HOST/PORT is valid in authorized_keys, but not in
+     * sshd_config. */
     if (use != SSHCONF_FOR_PATHS && strchr(word, '/'))
         return err_set(err, RC_INVALID, "networks are not supported; list HOST:PORT for each host");
     if (line->setting.n > 1 && (word_is(word, "none") || word_is(word, "any")))

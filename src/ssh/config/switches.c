@@ -59,8 +59,8 @@ void sshconf_switches_set(struct sshconf_switches *s, struct arena *arena, const
     add_option(s, arena, (const char *)line.p);
 }
 
-/* Add a setting that overrides all earlier ones. It is inserted first, because the first value
- * wins. */
+/* Add a setting that overrides all earlier ones. ssh_config uses the first value that it finds for
+ * a keyword, so insert the setting at the front of the list. */
 static void override(struct sshconf_switches *s, struct arena *arena, const char *keyword,
                      const char *value)
 {

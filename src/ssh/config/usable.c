@@ -12,7 +12,8 @@
 
 struct obstacle {
     bool (*blocks)(const struct sshconf_rules *r);
-    size_t at; /* offset in struct sshconf_rules of the file position to report */
+    /* offset in struct sshconf_rules of the offending setting's file name and line number */
+    size_t at;
     const char *text;
 };
 
@@ -33,8 +34,9 @@ static enum rc fail_at_line(struct err *err, struct sshconf_at at, const char *t
     return err_set(err, RC_INVALID, "%s: nobody can log in: %s", sshconf_where(at, where), text);
 }
 
-/* Find the first obstacle that blocks logins both globally and in every Match block. Return its
- * message and set *at, or return NULL if there is none. */
+/* Each obstacle in `all` tests for a setting that prevents every login. Find the first one that
+ * applies globally and that no Match block lifts. Return its message and set *at to the setting's
+ * location, or return NULL if there is none. */
 static const char *find_obstacle(const struct sshconf_server *s, const struct obstacle *all,
                                  struct sshconf_at *at)
 {
@@ -138,8 +140,8 @@ static bool has_star(const struct sshconf_strings *list)
     return false;
 }
 
-/* Return true if no entry can match a name. AllowUsers and AllowGroups support neither
- * comma-separated lists nor negation with '!'. */
+/* Return true if an AllowUsers or AllowGroups list has only entries that can never match, such as
+ * "!bob" or "alice,bob". These keywords support neither negation nor commas. */
 static bool names_nobody(const struct sshconf_strings *list)
 {
     for (size_t i = 0; i < list->n; i++)

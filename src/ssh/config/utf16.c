@@ -8,8 +8,9 @@ bool sshconf_follows_utf16(struct slice line)
     return line.n > 2 && line.p[0] == '\0' && !memchr(line.p + 1, '\0', line.n - 1);
 }
 
-/* The command uses sed, because iconv would garble the 8-bit lines of a file with mixed encodings.
- * Keys, options and host names are ASCII, so removing NUL bytes and byte-order marks is enough. */
+/* Return a shell command that converts a UTF-16 file to ASCII. It uses sed, not iconv, because the
+ * file may also contain 8-bit lines, which iconv would garble. Keys, options and host names are
+ * ASCII, so removing NUL bytes and byte-order marks is enough. */
 char *sshconf_utf16_command(const char *path)
 {
     AUTO(buf_fini) struct buf out = {0};
