@@ -20,7 +20,9 @@ _Static_assert(5 * 6 * AUDIT_TEXT_MAX + 1024 <= AUDIT_LINE_MAX, "a line holds ev
 static const struct kind {
     const char *name;
     bool has_totals;
-    uint64_t every_ms; /* rate limit: ms between events after AUDIT_BURST events; 0: unlimited */
+    /* Rate limit: after a burst of AUDIT_BURST events, one event is logged per every_ms. 0 means no
+     * limit. */
+    uint64_t every_ms;
 } kinds[] = {
     [AUDIT_LOGIN] = {"login"},
     [AUDIT_LOGOUT] = {"logout", true},
@@ -45,7 +47,9 @@ struct audit {
     char hash[CHAIN_LOG_HASH_LEN + 1];            /* hash of the last line */
     struct buf rest;                              /* unwritten remainder of the last line */
     struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* rate limiters; the last is for denied logins */
-    uint64_t omitted, lost, torn_bytes;           /* counters to report in the next line */
+    /* Reported in the next line: events dropped by the rate limit, events lost to write errors, and
+     * the size of an incomplete line removed at startup. */
+    uint64_t omitted, lost, torn_bytes;
     bool failing;
 };
 
@@ -55,8 +59,9 @@ static enum rc unusable(const struct audit *a, struct err *err)
                    strerrordesc_np(errno));
 }
 
-/* Lock the log, remove an incomplete last line, and load the last hash. Only the end of the file is
- * read, so that damage in earlier lines cannot prevent the hub from starting. */
+/* Lock the log, remove an incomplete last line, and load the last line's hash to continue the hash
+ * chain. Only the end of the file is read, so that damage in earlier lines cannot prevent the hub
+ * from starting. */
 static enum rc resume(struct audit *a, struct err *err)
 {
     enum rc rc = lock_take(a->fd, a->path, LOCK_EXCLUSIVE, LOCK_NO_WAIT, err);
@@ -104,7 +109,8 @@ enum rc audit_open(struct env *env, const char *path, struct audit **out, struct
 static size_t bucket_of(const struct audit_event *e)
 {
     size_t sum = 0;
-    for (const char *c = e->key; c && *c; c++) /* a simple sum suffices: the key is a hash */
+    /* summing the bytes spreads well enough, because e->key is a fingerprint */
+    for (const char *c = e->key; c && *c; c++)
         sum += (uint8_t)*c;
     return e->kind == AUDIT_LOGIN_DENIED ? AUDIT_BUCKETS : sum % AUDIT_BUCKETS;
 }
@@ -198,8 +204,8 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
     }
     json_finish(&w);
     chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
-    /* Keep the counters if nothing reached the empty file, because the next call then discards this
-     * line. */
+    /* This line reports the three counters, so reset them. The exception is a failed write that
+     * leaves the file empty: the next call discards this line, and must report them again. */
     if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0)
         a->omitted = a->lost = a->torn_bytes = 0;
 }

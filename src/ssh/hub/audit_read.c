@@ -86,8 +86,8 @@ static void take_line(struct audit_reading *r, struct slice line)
         print_event(r->shown, json);
 }
 
-/* Return true if the unterminated last line is a complete, valid line with another byte in place of
- * its newline. A torn write cannot cause that, so the line counts as damaged. */
+/* Return true if the file's last line is valid except that its newline was replaced by another
+ * byte. An interrupted write cannot cause that, so the line counts as damaged. */
 static bool has_wrong_end(struct audit_reading r, struct slice line)
 {
     return line.n > 0 &&
@@ -97,7 +97,8 @@ static bool has_wrong_end(struct audit_reading r, struct slice line)
 bool audit_read(struct audit_reading *r, FILE *file)
 {
     AUTO(buf_fini) struct buf line = {0};
-    off_t incomplete = 0; /* length of the current line; line.n stops at AUDIT_LINE_MAX */
+    /* bytes read since the last newline; `line` keeps only the first AUDIT_LINE_MAX */
+    off_t incomplete = 0;
     for (int c; (c = getc(file)) != EOF;) {
         incomplete++;
         if (c == '\n') {
@@ -128,8 +129,8 @@ static void begin_chain(struct audit_reading *r)
     r->hash[0] = '\0';
 }
 
-/* Print new events, also across log rotation, until the reader of r->shown goes away. Returns
- * false, with errno set, if the log cannot be read. */
+/* Print new events as they arrive, like tail -F, until the program that reads our output (r->shown)
+ * closes it. Returns false, with errno set, if the log cannot be read. */
 static bool follow(struct audit_reading *r, FILE **file)
 {
     char first[CHAIN_LOG_HASH_LEN] = {0};
@@ -156,7 +157,8 @@ static bool follow(struct audit_reading *r, FILE **file)
 bool audit_read_path(struct audit_reading *r, bool follows)
 {
     FILE *file = fopen(r->path, "re");
-    /* A pipe cannot be rotated, and reading it already waits for new lines. */
+    /* ftello fails on a pipe. A pipe needs no follow(): it cannot be rotated, and reading it
+     * already waits for new lines. */
     bool readable = file && (follows && ftello(file) == 0 ? follow(r, &file) : audit_read(r, file));
     if (!readable)
         fprintf(

@@ -1,5 +1,5 @@
-/* Operations on a client connection that all parts of the hub use: disconnecting it, probing it,
- * and writing its audit events. */
+/* Operations on a client connection that all parts of the hub use: disconnecting it, probing it
+ * with a keepalive request, and writing its audit events. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/request.h"
@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ROUND_TRIPS     4u /* round-trip times to wait for the reply to a probe */
+/* how many round-trip times to wait for the reply to a keepalive probe */
+#define ROUND_TRIPS     4u
 #define PATIENCE_NS_MAX (8ull * NS_PER_S)
 
 void client_conn_unref(struct client_conn *cc)
@@ -45,8 +46,8 @@ void client_conn_disconnect(struct client_conn *cc, enum ssh_reason reason, cons
     ssh_session_end(cc->session, reason, text);
 }
 
-/* Start the probe timeout. It grows with the round-trip time, because a link with a long queue
- * cannot deliver the reply within HUB_PROBE_MS. */
+/* Start the timeout for the reply to a keepalive probe. The timeout is at least HUB_PROBE_MS, and
+ * grows with the round-trip time, because a congested link delivers the reply later. */
 static void await_answer(struct client_conn *cc)
 {
     const uint64_t least_ns = (uint64_t)HUB_PROBE_MS * NS_PER_MS;
@@ -70,8 +71,8 @@ static void on_silence(struct timer *t)
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
 {
-    /* Nothing to do: any received byte counts as a sign of life, because the reply may be queued
-     * after a lot of data. */
+    /* The reply to the keepalive needs no handling. Any byte from the client already stops the
+     * probe timer, because the reply itself may be queued after a lot of data. */
     (void)arg;
     (void)rc;
     (void)body;

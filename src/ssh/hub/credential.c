@@ -1,6 +1,7 @@
-/* Stores the certificates with which keys have claimed endpoints. Each certificate is stored once,
- * however many endpoints use it, and counts towards its key's memory limit. In the names file,
- * endpoints refer to the certificate instead of repeating it (docs/internals/formats/hub.md). */
+/* Stores the certificates that the owners of tunnel endpoints logged in with. Each certificate is
+ * stored once, however many endpoints use it, and counts towards its key's memory limit. When
+ * endpoints are saved to disk, they refer to the certificate by its hash instead of repeating it
+ * (docs/internals/formats/hub.md). */
 #include "core/base/mem.h"
 #include "core/crypto/digest.h"
 #include "ssh/hub/inner.h"
@@ -9,8 +10,10 @@
 
 #include <stdlib.h>
 
-#define REFERENCE     "moat-reference"
-#define PLAIN_KEY_MAX 1100u /* bytes; an RSA key of 8,192 bits is smaller */
+#define REFERENCE "moat-reference"
+/* A plain key of more bytes than this is stored like a certificate. An RSA key of 8,192 bits is
+ * below the limit. */
+#define PLAIN_KEY_MAX 1100u
 
 static bool is_shared(struct slice blob)
 {
@@ -32,7 +35,8 @@ static struct buf reference_to(struct slice blob)
     return reference;
 }
 
-/* Find a stored certificate. `wanted` is either its blob or its reference. */
+/* Find a stored certificate. `wanted` is either the certificate itself or a reference that contains
+ * its hash (see reference_to). */
 static struct credential *find_credential(const struct tenant *t, struct slice wanted)
 {
     bool by_reference = is_reference(wanted);

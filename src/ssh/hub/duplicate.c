@@ -1,6 +1,7 @@
 /* Detects that two machines use the same enrolled key, for example after a device's disk was
- * cloned. A device that has moved to another network also has two sessions, but its older session
- * no longer answers probes. */
+ * cloned. Two sessions from different addresses do not prove that: one device may have moved to
+ * another network. So the hub sends a keepalive request to the older session, and reports a
+ * duplicate only if that session answers. */
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "ssh/hub/inner.h"
@@ -8,7 +9,8 @@
 
 #include <stdlib.h>
 
-#define REMEMBERED_S 600 /* how long a duplicate is reported after it was last seen */
+/* how long the hub keeps reporting a key after it last saw the key on two machines */
+#define REMEMBERED_S 600
 
 void duplicate_note(const struct client_conn *holder, const struct address *other)
 {

@@ -1,5 +1,5 @@
-/* The registry of endpoints: their names, their owners, and the sessions that currently serve
- * them. */
+/* The registry of tunnel endpoints (the listen addresses of remote forwards): their names, the keys
+ * that own them, and the sessions that currently serve them. */
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
@@ -29,8 +29,8 @@ static void write_in_full(void *arg, const struct name *name, bool taken)
     names_format(&full, taken, w->out);
 }
 
-/* Append an endpoint's line for the names file. The first line that uses a certificate contains the
- * whole certificate; later lines contain only a reference. */
+/* Append to `out` the line that saves an endpoint on disk. The file's first line that uses a
+ * certificate contains the whole certificate; later lines contain only its hash. */
 static void write_line(const struct hub *hub, struct credential *c, struct slice line,
                        struct buf *out)
 {
@@ -71,9 +71,9 @@ static enum rc store_all(struct hub *hub)
     return names_replace(hub->names, buf_slice(&lines), hub->by_name.n);
 }
 
-/* Append a line to the names file. A write error, such as a full disk, does not stop any tunnel: a
- * later change tries to rewrite the whole file. A rewrite blocks the event loop, so it happens at
- * most once per second. */
+/* Append a line to the file that records who owns each endpoint. A write error, such as a full
+ * disk, does not stop any tunnel: a later change tries to rewrite the whole file. A rewrite blocks
+ * the event loop, so it happens at most once per second. */
 static void store(struct hub *hub, struct credential *c, struct slice line)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -93,8 +93,9 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
                   hub->opt->state_dir, rc_text(rc));
 }
 
-/* Recompute the state that depends on the endpoint's claims: the allowed keys, and membership in
- * the owner's `spare` list. */
+/* Update the endpoint after a change to the sessions that serve it. Recompute which keys they admit
+ * with allow=. If the hub chose the port and no session is left, put the endpoint on its owner's
+ * list of reusable ports. */
 static void refresh(struct endpoint *e)
 {
     e->is.allowed = NULL;
@@ -106,8 +107,8 @@ static void refresh(struct endpoint *e)
         list_add_tail(&e->owner->spare, &e->in_spare);
 }
 
-/* Set the owner's comment to the stored certificate's key ID. The status output normally gets the
- * ID from a login, but a revoked certificate cannot log in. */
+/* After a restart, label the endpoint's owner with the key ID of its saved certificate, for `moat
+ * hub status`. The label is normally set at login, but a revoked certificate cannot log in. */
 static void restore_id(struct endpoint *e)
 {
     char id[PERMIT_COMMENT_MAX];

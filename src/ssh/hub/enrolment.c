@@ -89,9 +89,9 @@ void enrolment_request(struct client_conn *cc, struct slice body)
     }
 }
 
-/* Disconnect a revoked key's sessions and release its tunnel endpoints immediately. Polling the
- * enrolment file would also end the sessions, but later, and would not release the last
- * endpoint. */
+/* Disconnect a revoked key's sessions and release its tunnel endpoints immediately. The periodic
+ * check of the enrolment file is not enough: it comes later, and it keeps the endpoints if the
+ * revoked key was the last one in the file. */
 static void end_access(struct hub *hub, const char *account, const char *key)
 {
     struct tenant *t = tenant_hold(hub, account, key);
@@ -119,6 +119,7 @@ void enrolment_changed(struct hub *hub, char *line)
                                                   .key = f[3], .reason = f[4]});
     if (kind == AUDIT_REVOKE)
         end_access(hub, f[1], f[3]);
-    if (account_find(hub, f[1])) /* reserve or free the port without waiting for the next poll */
+    /* reread the account's files now, so that the device's port is reserved or freed at once */
+    if (account_find(hub, f[1]))
         (void)monitor_look_up(hub->monitor, f[1], NULL, NULL);
 }

@@ -13,18 +13,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* This error is also used if the key may not use a tunnel endpoint, or if the endpoint's owner is
- * not connected. */
+/* The error when nothing listens on the target. A client gets the same error if it may not use the
+ * tunnel endpoint there, or if the endpoint's owner is not connected. */
 #define NOTHING_LISTENS "Connection refused"
 
-enum { NEAR, FAR }; /* initiator and target: indexes of `sides` and of the splice's ends */
+enum { NEAR, FAR }; /* initiator and target; they index forward.sides and splice_end() */
 
 struct side {
     struct list link;
     struct forward *forward;
     struct client_conn *client_conn; /* NULL if this side is a socket */
-    /* The SSH channel. Once it is open, the pointer is valid only while this side's end of the
-     * splice is attached. */
+    /* The SSH channel. Once it is open, it may be freed at any time; use the pointer only while
+     * splice_end() for this side has a non-NULL `below`. */
     struct ssh_channel *channel;
     uint64_t fed; /* bytes received from this side, as of the last count() */
 };
@@ -33,22 +33,22 @@ struct forward {
     struct hub *hub;
     struct side sides[2];
     struct address addr, origin;
-    struct address target; /* the address before it was normalized, or the listener's address */
+    struct address target; /* `addr` before normalization, or an accepted socket's bind address */
     char *rule;
-    char *if_absent; /* copy of permit_opening.if_absent, or NULL */
+    char *if_absent; /* hint to append to "Connection refused", or NULL */
     bool for_admin;
     struct endpoint *endpoint;
-    struct tenant *payer; /* the key whose `sockets` count includes this forward */
+    struct tenant *payer; /* the key whose descriptor limit this forward counts towards */
     struct io_dial *dial;
     struct monitor_call *call;
-    struct ssh_mark asked;     /* stream position of the open request to the endpoint's owner */
-    unsigned waits;            /* how often HUB_CONNECT_MS has elapsed */
-    struct timer open_timeout; /* limits the wait for the far client's reply */
-    size_t tries;              /* number of pool clients not yet tried */
+    struct ssh_mark asked;     /* position of our channel open request in the outgoing stream */
+    unsigned waits;            /* how often open_timeout has expired, to limit its extensions */
+    struct timer open_timeout; /* limits the wait for the target client to open the channel */
+    size_t tries;              /* number of the endpoint's clients not yet tried */
     struct splice *splice;
     bool joined;
     const char *cut; /* why the hub closed the connection, or NULL */
-    size_t held;     /* bytes that this forward adds to its holder's tenant.held */
+    size_t held;     /* buffered bytes that count towards the key's memory limit */
     uint64_t since_ns, active_ns;
 };
 
@@ -99,8 +99,8 @@ static void stop_trying(struct forward *f)
     timer_stop(f->hub->env->timers, &f->open_timeout);
 }
 
-/* Return true if the open timeout should be extended because the far client's link is slow but
- * still moving. The request or its reply may be queued after other channels' data. */
+/* Our channel open request has timed out. Return true to wait longer because the target client's
+ * link is slow but still moving: the request or its reply may be queued after other data. */
 static bool is_delayed(struct forward *f)
 {
     const struct ssh_session *s = f->sides[FAR].client_conn->session;
@@ -161,8 +161,8 @@ static void count(struct forward *f)
             f->sides[i].client_conn->active_ns = f->active_ns;
 }
 
-/* Return the client that this forward is charged to: the near client, or the far client if the near
- * side is a socket. */
+/* Return the client that this forward is charged to: the initiator, or the target if the initiator
+ * is a plain socket. */
 static struct client_conn *holder(const struct forward *f)
 {
     return f->sides[f->sides[NEAR].client_conn ? NEAR : FAR].client_conn;
@@ -237,7 +237,7 @@ static void on_done(void *arg, const struct splice *s, enum rc why)
     forward_free(f);
 }
 
-/* Create the splice, with the bandwidth limits of both keys. `near` and `far` may be NULL. */
+/* Create the data relay with the bandwidth limits of both sides' keys. Either key may be NULL. */
 static void make_splice(struct forward *f, struct tenant *near, struct tenant *far)
 {
     f->splice = splice_new(&(struct splice_options){
@@ -249,14 +249,14 @@ static void make_splice(struct forward *f, struct tenant *near, struct tenant *f
 
 static void set_failure(struct endpoint *e, const char *why)
 {
-    must(e); /* a forward has a far client only if it has an endpoint */
+    must(e); /* called only when the target is a client, which implies an endpoint */
     free(e->failure);
     e->failure = why ? mem_strdup(why) : NULL;
     e->failed_s = why ? hub_now_s(e->hub) : 0;
 }
 
-/* The far side has connected: accept the near side's channel and start relaying. Returns the far
- * side's layer. */
+/* The target has connected: accept the initiator's channel and start relaying. Returns the protocol
+ * layer to attach to the target's socket or channel. */
 static struct layer *join(struct forward *f)
 {
     struct side *near = &f->sides[NEAR];
@@ -327,8 +327,8 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
     ask_next(f, refusal == SSH_REFUSAL_LOST ? NOTHING_LISTENS : why);
 }
 
-/* Return true if a real listener on the claim's listen address would accept a connection to
- * `address`. */
+/* Return true if remote forward `c` covers `address`, that is, if a socket bound to the forward's
+ * listen address would accept a connection to `address`. */
 static bool listens_at(const struct claim *c, const char *address)
 {
     struct address asked = c->asked;
@@ -338,8 +338,8 @@ static bool listens_at(const struct claim *c, const char *address)
     return strcmp(asked.name, address) == 0;
 }
 
-/* Return true if this claim should receive the connection. The address matters because a session
- * may forward one port on several addresses, each to a different target. */
+/* Return true if remote forward `c` should receive the connection. The address matters because a
+ * session may forward one port on several addresses, each to a different target. */
 static bool serves(const struct claim *c, const struct forward *f)
 {
     const char *address = f->target.name;
@@ -357,8 +357,8 @@ static bool serves(const struct claim *c, const struct forward *f)
     return true;
 }
 
-/* Remove the next suitable claim from the endpoint's list and return it. Return NULL if there is
- * none or no tries are left. */
+/* Find the endpoint's next remote forward that can receive this connection, unlink it from the
+ * endpoint's list, and return it. Return NULL if there is none or all have been tried. */
 static struct list *take_claim(const struct forward *f)
 {
     if (!f->endpoint || f->tries == 0)
@@ -373,8 +373,8 @@ static struct list *take_claim(const struct forward *f)
 }
 
 /* Ask the next client that serves the endpoint to open a channel, or fail with `why` if none is
- * left. The clients of a pool are used round-robin; a client that refuses or answers slowly is
- * skipped. */
+ * left. If several clients serve the endpoint, they are used round-robin; a client that refuses or
+ * answers slowly is skipped. */
 static void ask_next(struct forward *f, const char *why)
 {
     static const struct ssh_opener opener = {on_opened, on_refused};

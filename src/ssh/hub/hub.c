@@ -77,8 +77,9 @@ static struct slice host_key(const void *signer, size_t number)
     return signer_key(signer, number);
 }
 
-/* Apply HostKeyAlgorithms if it matches a loaded host key. The check must run here, because the
- * signer loads the host keys only once, at startup. */
+/* Apply HostKeyAlgorithms if it matches a loaded host key. Parsing the configuration cannot check
+ * this: the signing process loads the host keys only at startup, so they may differ from those that
+ * HostKey names now. */
 static enum rc take_host_key_algorithms(struct hub *hub, struct err *err)
 {
     enum rc rc = sshconf_check_host_keys(hub->config.server, host_key, hub->signer, err);
@@ -188,8 +189,8 @@ static void on_tick(struct timer *t)
     uint64_t until_ns = env_now_ns(hub->env) + HUB_SLICE_US * 1000ull;
     if (!hub->next_ticked)
         hub->next_ticked = hub->clients.next;
-    /* Check the clients in time slices: each check visits all of a client's channels, and there may
-     * be very many. */
+    /* Return to the event loop every HUB_SLICE_US and continue later, because checking a client
+     * visits all its channels, and there may be very many. */
     while (hub->next_ticked != &hub->clients) {
         struct client_conn *cc = CONTAINER_OF(hub->next_ticked, struct client_conn, link);
         hub->next_ticked = cc->link.next;
@@ -393,10 +394,11 @@ static void close_all(struct process *p)
     io_loop_close_conns(hub->loop);
     while (!work_is_done(hub)) /* a worker thread may still use an account */
         io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
-    if (hub->enrolling) /* the event loop has stopped, so on_executed will never run */
+    /* the event loop has stopped, so the enrolment's callback will never drop this reference */
+    if (hub->enrolling)
         client_conn_unref(hub->enrolling);
     names_close(hub->names);
-    hub->names = NULL; /* keeps endpoint_remove from deleting the saved names */
+    hub->names = NULL; /* so that endpoint_remove below does not record the removals on disk */
     list_each (item, &hub->endpoints) {
         unpublish(CONTAINER_OF(item, struct endpoint, link));
         endpoint_remove(CONTAINER_OF(item, struct endpoint, link));
@@ -432,7 +434,7 @@ static enum rc stop(void *arg, enum rc rc)
 static int finish(struct process *p)
 {
     struct hub *hub = &p->hub;
-    if (!hub->loop) /* otherwise daemon_run has called stop */
+    if (!hub->loop) /* if there is an event loop, daemon_run has already called stop() */
         stop(p, RC_OK);
     if (p->control_dir >= 0)
         close(p->control_dir);
@@ -469,7 +471,8 @@ static enum rc prepare(void *arg, struct err *err)
     return rc;
 }
 
-/* Let the command that started the hub in the background exit with this status. */
+/* If the hub runs in the background, its parent process is still waiting. Make the parent exit with
+ * this status. */
 static void report(struct process *p, int status)
 {
     if (p->report_fd != STDERR_FILENO)

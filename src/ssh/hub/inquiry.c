@@ -30,7 +30,8 @@ static void ask_hub(struct hub_inquiry *q, bool hub_is_expected)
     struct sshconf_server_args merged = q->running.args;
     const char **all =
         arena_alloc(&q->opt.arena, (args->n_options + merged.n_options + 1) * sizeof(*all));
-    /* command line first: the first value wins */
+    /* Put our own -o options before the running hub's, because the first value of a keyword
+     * wins. */
     for (size_t i = 0; i < args->n_options + merged.n_options; i++)
         all[i] = i < args->n_options ? args->options[i] : merged.options[i - args->n_options];
     merged.options = all;

@@ -56,8 +56,9 @@ static enum rc write_public_key(const char *path, struct slice blob, const char 
     buf_fini(line);
     ssh_line_write(blob, comment, line);
     buf_append_u8(line, '\n');
-    /* Unlink and create with O_EXCL, so that root never follows a symlink in a service's directory.
-     * The write is not atomic, but the next run repairs a partial file. */
+    /* root may run this in a directory that a service account can write to. Unlink and create with
+     * O_EXCL, so that a symlink planted there is never followed. The write is not atomic, but the
+     * next run repairs a partial file. */
     (void)unlink(path);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, PUBLIC_MODE);
     bool written = fd >= 0 && fchmod(fd, PUBLIC_MODE) == 0 && /* override the umask */

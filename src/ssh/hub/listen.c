@@ -1,7 +1,8 @@
-/* Remote forwards (-R): how a client starts and stops serving an endpoint.
+/* Remote forwards (-R). A forward's listen address is called an endpoint, and a struct claim
+ * records that a session serves it.
  *
- * A request may have to wait for the monitor, or for the session that currently serves the
- * endpoint. Anything can change in the meantime, so the request is authorized again after each
+ * A request may have to wait for the privileged helper, or for the session that currently serves
+ * the endpoint. Anything can change in the meantime, so the request is authorized again after each
  * wait. */
 #include "core/base/ip.h"
 #include "core/base/mem.h"
@@ -12,21 +13,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PICK_FIRST    49152 /* start of the dynamic port range (RFC 6335 section 6) */
-#define PICKS_MAX     64
-#define WAITS_MAX     3u  /* extra periods of HUB_PROBE_MS to wait for a probed session */
-#define ENDED_AT_ONCE 16u /* claims ended directly when a session closes; a job ends the rest */
+#define PICK_FIRST 49152 /* start of the dynamic port range (RFC 6335 section 6) */
+#define PICKS_MAX  64
+/* how often to extend the wait for a conflicting session's keepalive reply */
+#define WAITS_MAX 3u
+/* when a session closes, this many of its forwards are cleaned up at once, and the rest in a
+ * background job */
+#define ENDED_AT_ONCE 16u
 #define RETRY_NS      (2ull * NS_PER_MS)
 
 struct pending_listen {
     unsigned waits;
     struct client_conn *client_conn;
     struct address asked;
-    unsigned picks;             /* number of ports tried for a request with port 0 */
-    struct endpoint *endpoint;  /* the endpoint that is being published */
-    struct client_conn *holder; /* the conflicting session that is being probed */
+    unsigned picks; /* number of ports tried for a request with port 0 */
+    /* the endpoint requested, held while its port or socket is being bound */
+    struct endpoint *endpoint;
+    /* the session that has the address, while we test whether it is alive */
+    struct client_conn *holder;
     struct timer timer;
-    struct withdrawn withdrawn; /* zero unless the hub is retrying a withdrawn forward */
+    /* set only if the hub stopped a granted forward and is now trying to restore it */
+    struct withdrawn withdrawn;
 };
 
 static void discard(struct endpoint *e)
@@ -81,8 +88,9 @@ static void notify(const struct pending_listen *w, const char *notice, const cha
     ssh_session_notify(w->client_conn->session, text);
 }
 
-/* Schedule a retry of a withdrawn forward. The delay is random to spread the load, because one
- * configuration mistake can withdraw thousands of forwards. */
+/* The hub has stopped a forward that it had granted. Schedule an attempt to restore it. The delay
+ * is random to spread the load, because one configuration mistake can stop thousands of
+ * forwards. */
 static void retry_withdrawn(struct pending_listen *w, const char *why, uint64_t within_ms)
 {
     struct env *env = w->client_conn->hub->env;
@@ -134,7 +142,8 @@ static void grant(struct pending_listen *w, const struct permit_listening *l)
     uint8_t port[4];
     struct client_conn *cc = w->client_conn;
     address_format(&l->name, name);
-    /* Probe the pool's other sessions: this client may have reconnected and left a dead one. */
+    /* Send a keepalive to the other sessions that serve this endpoint. One of them may be a dead
+     * session that this client left when it reconnected. */
     list_each (item, &w->endpoint->claims)
         if (CONTAINER_OF(item, struct claim, in_endpoint)->client_conn != cc)
             client_conn_probe(CONTAINER_OF(item, struct claim, in_endpoint)->client_conn);
@@ -197,8 +206,9 @@ static void pick(struct pending_listen *w)
     w->asked.port = name.port;
 }
 
-/* Return the claim that conflicts with this request, or NULL. One session may claim a published
- * port once per address, and a virtual endpoint twice: for 127.0.0.1 and for ::1. */
+/* Return the existing forward that conflicts with this request, or NULL. One session may forward a
+ * real port once per bind address. If the hub binds no real port, the session may forward it twice:
+ * for 127.0.0.1 and for ::1. */
 static const struct claim *rival_of(const struct endpoint *e, const struct pending_listen *w,
                                     const struct permit_listening *l)
 {
@@ -230,8 +240,8 @@ static enum rc prepare(struct pending_listen *w, struct endpoint *e,
         release_endpoint(w);
         e = w->endpoint = e ? e : endpoint_new(cc->tenant, &l->name);
         e->refs++;
-        /* Bind a Unix socket again, because its file may be gone: sshd requires users to remove the
-         * file before they reconnect, so they often do. */
+        /* Bind a Unix socket again, because its file may be gone. With sshd, users must delete the
+         * old socket file before they reconnect, so they often do that here too. */
         if (l->name.is_path && list_empty(&e->claims))
             unpublish(e);
     }
@@ -294,14 +304,15 @@ static void on_timer(struct timer *t)
     struct pending_listen *w = CONTAINER_OF(t, struct pending_listen, timer);
     if (!w->holder)
         try_listen(w);
-    else if (timer_active(&w->holder->probe_timer) && w->waits++ < WAITS_MAX) /* slow link */
+    /* the session's link is slow, so its keepalive timeout is still running */
+    else if (timer_active(&w->holder->probe_timer) && w->waits++ < WAITS_MAX)
         env_after(w->holder->hub->env, t, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
     else if (!w->holder->ending)
         refuse_as_held(w, w->holder);
 }
 
-/* Stop retrying the withdrawn forward for this address. Return a reference to the endpoint that it
- * had served, or NULL if there is no such forward. */
+/* If the hub has stopped this session's forward for `asked` and is trying to restore it, give up.
+ * Return a reference to the forward's endpoint, or NULL if there is no such forward. */
 static struct endpoint *forget_withdrawn(struct client_conn *cc, const struct address *asked)
 {
     list_each (item, &cc->withdrawn) {
@@ -327,8 +338,8 @@ void listen_request(struct client_conn *cc, const struct address *asked)
 
 /* ---- Ending remote forwards ---- */
 
-/* Return true if `asked` may refer to this claim. Two different IP addresses are separate forwards,
- * even though they share an endpoint. */
+/* Return true if a cancel request for `asked` may refer to forward `c`. Forwards on two different
+ * IP addresses are distinct, even if they share an endpoint. */
 static bool may_mean(const struct claim *c, const struct address *asked)
 {
     struct address a = c->asked;
@@ -340,8 +351,8 @@ static bool may_mean(const struct claim *c, const struct address *asked)
     return c->binds[0][0] ? claim_binds(c, b.name) : !ip_is_address(a.name);
 }
 
-/* Find the session's claim for a cancel request. Prefer a claim whose address is spelled exactly
- * the same; otherwise accept an equivalent spelling. */
+/* Find the remote forward that a cancel request refers to. Prefer one whose address is spelled
+ * exactly the same; otherwise accept an equivalent spelling. */
 static struct claim *claim_at(const struct client_conn *cc, const struct address *asked)
 {
     struct claim *found = NULL;
@@ -379,7 +390,8 @@ void listen_cancel(struct client_conn *cc, const struct address *asked)
     endpoint_drop(former);
 }
 
-/* A job that audits and frees the remaining claims of a closed session, one claim per step. */
+/* A background job that cleans up a closed session's remaining remote forwards. Each step writes
+ * the audit event for one forward and frees it. */
 struct leaving {
     struct hub_job job;
     struct client_conn *client_conn;
@@ -431,7 +443,8 @@ static void dismiss(struct claim *c, const char *why, uint64_t retry_ms)
     struct pending_listen *w = mem_alloc(sizeof(*w));
     *w = (struct pending_listen){.client_conn = cc,
                                  .asked = c->asked,
-                                 .picks = c->endpoint->picked ? PICKS_MAX : 0, /* keep the port */
+                                 /* if the hub chose the port, do not choose another one */
+                                 .picks = c->endpoint->picked ? PICKS_MAX : 0,
                                  .timer.fire = on_timer,
                                  .withdrawn.from = c->endpoint};
     c->endpoint->refs++;
@@ -459,7 +472,8 @@ void listen_release(struct endpoint *e, const char *why)
 static void on_republish(struct timer *t)
 {
     struct endpoint *e = CONTAINER_OF(t, struct endpoint, republish);
-    if (!list_empty(&e->claims)) /* otherwise the owner's next request publishes it */
+    /* with no session connected, the port is bound at the owner's next request */
+    if (!list_empty(&e->claims))
         (void)listen_review(e);
 }
 
@@ -504,15 +518,16 @@ static void review_absent(void *arg, const struct name *name, bool taken)
     }
 }
 
-/* Check a disconnected owner as if it had reconnected from its last address. */
+/* Recheck an endpoint whose owner is not connected. Authorize the owner's forward as if the owner
+ * had reconnected from its last address. */
 void listen_review_absent(struct endpoint *e, const struct permit_login *login)
 {
     tenant_set_comment(e->owner, login);
     (void)names_parse_line(buf_slice(&e->line), review_absent, &(struct absent){e, login});
 }
 
-/* Update the bind addresses of all claims before binding any of them, because the old addresses may
- * conflict with the new ones. */
+/* Recompute the bind addresses of all the endpoint's forwards. Do this before binding any of them,
+ * because one forward's old address may conflict with another's new address. */
 static void review_addresses(struct endpoint *e)
 {
     struct permit_listening l;
@@ -527,7 +542,8 @@ bool listen_review(struct endpoint *e)
 {
     char headline[PERMIT_TEXT_MAX];
     struct permit_listening l;
-    /* as in sshd, a forward lasts as long as its session */
+    /* Skip an endpoint that was never granted. In strict OpenSSH mode skip all: as in sshd, a
+     * granted forward lasts as long as its session. */
     if (e->line.n == 0 || e->hub->permit.strict)
         return false;
     timer_stop(e->hub->env->timers, &e->republish);

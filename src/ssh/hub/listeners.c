@@ -1,9 +1,9 @@
 /* The hub's SSH listeners (Port and ListenAddress). As in sshd, it is enough if one address can be
  * bound.
  *
- * At a reload the hub may lack the privilege to bind a port below 1024 again. In that case an
- * existing wildcard socket stays open, and closes connections to addresses that are not in the new
- * configuration. */
+ * After dropping its privileges, the hub may be unable to bind a port below 1024. If a reload then
+ * narrows a wildcard address to specific addresses, the hub keeps the wildcard socket. It closes
+ * each connection that arrives on an address that is no longer configured. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 
@@ -56,7 +56,8 @@ static void complain(struct hub *hub, const struct io_address *a, const struct e
 {
     HUB_ERROR(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
               err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
-    if (err->rc != RC_INVALID || strcmp(a->host, "::") != 0) /* a machine may lack IPv6 */
+    /* do not retry "::" on a machine without IPv6 */
+    if (err->rc != RC_INVALID || strcmp(a->host, "::") != 0)
         add_unbound(hub, (struct unbound){.address = *a, .why = *err});
 }
 
@@ -141,7 +142,7 @@ static bool serve_by_wider(struct hub *hub, const struct io_address *a, struct l
     } else if (!(d = listener_find(wanted, &all))) {
         return false;
     } else if (d->only.n == 0) {
-        return true; /* the wildcard address is itself configured */
+        return true; /* the socket already accepts all addresses, as configured */
     }
     buf_append(&d->only, a->host, strlen(a->host) + 1);
     HUB_INFO(&hub->log,
@@ -176,7 +177,7 @@ static void want_address(struct hub *hub, const struct io_address *a, struct lis
     if (rc == RC_OK || serve_by_wider(hub, a, wanted))
         return;
     complain(hub, a, &err);
-    /* keep the old listeners, which cover part of `a` */
+    /* `a` cannot be bound, so keep the old listeners that overlap it */
     take_overlapping(&hub->listeners, a, wanted);
 }
 
@@ -234,8 +235,8 @@ enum rc hub_listeners_start(struct hub *hub, struct err *err)
         }
     }
     list_each (item,
-               /* Log in a second pass, so that all sockets are listening when the first line
-                * appears. */
+               /* Log in a separate loop, so that all sockets are listening when the first "Server
+                * listening" line appears. */
                &hub->listeners) {
         struct hub_listener *d = CONTAINER_OF(item, struct hub_listener, link);
         if (!d->begun)

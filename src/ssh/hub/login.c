@@ -166,8 +166,8 @@ static void conclude_try(struct check *c)
         ssh_server_admit(cc->session, true);
         return;
     }
-    /* Probe the key's other sessions, so that dead ones are closed before the client tries
-     * again. */
+    /* The key has reached a limit. Send a keepalive to its other sessions, so that dead ones are
+     * closed before the client tries again. */
     list_each (item, &cc->hub->clients) {
         struct client_conn *other = CONTAINER_OF(item, struct client_conn, link);
         if (other->ready && other->tenant == cc->tenant && cc->tenant->limits.sessions > 0)
@@ -211,8 +211,8 @@ static void greet(struct check *c)
     ssh_server_continue(cc->session, rules.max_auth_tries.value);
 }
 
-/* The monitor has sent the account's files, but they may not be parsed yet. Queue the greeting as a
- * job, so that it runs after the parsing. */
+/* The privileged helper has sent the account's files, but they may not be parsed yet. Queue a job
+ * that sends the banner and continues the login; it runs after the parsing. */
 static void on_looked_up(void *arg, int fd, const struct err *err)
 {
     struct client_conn *cc = arg;
@@ -305,7 +305,9 @@ static void conclude_review(struct check *c)
     enum rc rc = c->rc;
     struct err err = {0};
     cc->reviews--;
-    cc->revoked = cc->revoked || rc != RC_OK; /* its forwards may outlive the session */
+    /* Set this even for a closed session: its forwarded connections may still be delivering data,
+     * and must be cut. */
+    cc->revoked = cc->revoked || rc != RC_OK;
     if (cc->ending)
         return;
     if (rc == RC_OK && has_memory_for(cc, &c->login, &err) == RC_OK) {
@@ -318,8 +320,8 @@ static void conclude_review(struct check *c)
         return;
     }
     client_conn_denied(cc, "A session's key is no longer authorized.", NULL, c->refusal.why.text);
-    /* Report a missing enrolled key as revoked: the hub may read the changed enrolment records
-     * before `moat hub revoke` notifies it. */
+    /* If an enrolled key is missing, tell the client that it was revoked. The hub may see the key
+     * disappear from the enrolment file before `moat hub revoke` reports the revocation. */
     const char *absent = cc->login.is_enrolled ? "it was revoked" : "it was removed";
     client_conn_disconnect(cc, SSH_REASON_NOT_ALLOWED, "this key is no longer authorized: %s",
                            hub_now_s(cc->hub) >= cc->login.until_s ? "it has expired"

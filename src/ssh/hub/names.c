@@ -99,7 +99,9 @@ enum rc names_parse(struct slice text, names_visit *visit, void *arg, struct err
         return err_set(err, RC_VERSION,
                        "the file was written by a newer version of moat; use that version");
     text = slice_skip(text, strlen(HEAD));
-    text.n = strnlen((const char *)text.p, text.n); /* stop at NULs: a block lost in a crash */
+    /* Ignore everything from the first NUL byte: a crash can leave an unwritten block that reads as
+     * zeros. */
+    text.n = strnlen((const char *)text.p, text.n);
     const uint8_t *end;
     for (size_t number = 2; (end = memchr(text.p, '\n', text.n)); number++) {
         size_t n = (size_t)(end - text.p) + 1;
@@ -212,8 +214,8 @@ static void compaction_free(struct lookup *job)
     free(c);
 }
 
-/* Cancel the compaction. Its thread may still be writing, so unlink the temporary file to keep it
- * from being reused. */
+/* Cancel the compaction. Its thread may still be writing to the temporary file, so unlink that
+ * file; the next rewrite then creates a new one. */
 static void compaction_cancel(struct names *f)
 {
     if (!f->compaction)

@@ -28,8 +28,8 @@ static char *parent_of(const char *path)
     return mem_printf("%.*s.", slash ? (int)(slash + 1 - path) : 0, path);
 }
 
-/* Make a path absolute. Only the directory is resolved, because the file may be a symlink that is
- * repointed for each new version. */
+/* Make a path absolute. Symlinks are resolved only in the directory part. The file itself may be a
+ * symlink that gets a new target whenever the configuration is updated. */
 static char *absolute(const char *path)
 {
     AUTO(mem_free_at) char *parent = parent_of(path);
@@ -132,7 +132,7 @@ enum rc hub_options_make_state(const struct hub_options *opt, struct err *err)
     if (lstat(opt->state_dir, &own) == 0 && stat(parent, &above) == 0 &&
         (own.st_uid == geteuid() || own.st_uid == 0 || !(above.st_mode & S_IWOTH))) {
         (void)!atomic_file_make_dir(opt->args.enrolled,
-                                    NULL); /* a full disk must not stop the hub */
+                                    NULL); /* ignore errors: a full disk must not stop the hub */
         return RC_OK;
     }
     return err_set(err, RC_PERMISSION,

@@ -43,8 +43,8 @@ struct penalties *penalties_new(struct rng *rng)
     return p;
 }
 
-/* Remove sources, oldest first, until at most `keep` remain and the oldest has an unexpired
- * penalty. */
+/* Forget penalized source addresses, starting with the one whose last offence is oldest. Stop at
+ * the first unexpired penalty once at most `keep` sources remain. */
 static void forgive(struct penalties *p, struct family *f, uint32_t keep, uint64_t now_ns)
 {
     list_each (link, &f->sources) {

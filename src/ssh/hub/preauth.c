@@ -32,9 +32,9 @@ static const char *limit_passed(const struct preauth *l, const struct preauth_sl
     return l->n > l->limits.all ? "MaxStartups" : NULL;
 }
 
-/* Evict stalled connections that are over a limit, considering only sources with at least `share`
- * connections. Return true if a connection over a limit was kept because its deadline has not
- * passed. */
+/* While MaxStartups or PerSourceMaxStartups is exceeded, close the unauthenticated connections
+ * whose clients have missed their deadline. Consider only source addresses with at least `share`
+ * connections. Return true if a connection was spared only because it still has time. */
 static bool sweep(struct preauth *l, uint32_t share)
 {
     uint64_t now_ns = env_now_ns(l->env);
@@ -54,8 +54,8 @@ static bool sweep(struct preauth *l, uint32_t share)
     return spared;
 }
 
-/* Evict from sources with more connections than the average first, so that a flood does not shorten
- * the login time of clients from other sources. */
+/* First close connections from source addresses that have more connections than the average. A
+ * flood then does not reduce the time that other clients get to log in. */
 static void on_timer(struct timer *t)
 {
     struct preauth *l = CONTAINER_OF(t, struct preauth, timer);

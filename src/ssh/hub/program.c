@@ -1,6 +1,6 @@
 /* Session channels (RFC 4254 section 6). The hub runs no commands: each channel gets one line of
- * output and an exit status. The exception is the command "allow=...", whose grant lasts as long as
- * its channel stays open. */
+ * output and an exit status. The exception is the command "allow=KEY", which lets another key
+ * connect to this client's tunnel endpoints for as long as the channel stays open. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/wire.h"
@@ -13,13 +13,13 @@
 struct session_channel {
     struct layer layer;
     struct list link;
-    /* no reference needed: the session closes its channels first */
+    /* not reference-counted, because the SSH session closes this channel before it is freed */
     struct client_conn *client_conn;
     struct ssh_channel *channel;
     struct buf output;
     bool started;
     uint32_t status;
-    struct timer exit; /* defers exit-status until after the reply to the request */
+    struct timer exit; /* sends "exit-status" after the reply to the exec or shell request */
     uint64_t since_ns;
     struct permit_allowed allowed;
 };

@@ -1,6 +1,6 @@
-/* Publishes an endpoint as a real port or Unix socket. The socket stays bound while the owner is
- * not connected, so that no other program can take it; connections are closed immediately during
- * that time. */
+/* Publishes a tunnel endpoint, that is, binds a real port or Unix socket for it. The socket stays
+ * bound while the endpoint's owner is not connected, so that no other program can take it. Incoming
+ * connections are closed immediately during that time. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 
@@ -95,7 +95,8 @@ static enum rc bind_port(struct endpoint *e, const char *host, struct err *err)
     return rc;
 }
 
-/* Unbind the addresses that no claim uses and that are not in l->binds. `l` may be NULL. */
+/* Unbind the addresses that none of the endpoint's remote forwards uses, except those in l->binds.
+ * `l` may be NULL. */
 static void trim(struct endpoint *e, const struct permit_listening *l)
 {
     list_each (item, &e->publication->bindings) {
@@ -119,16 +120,17 @@ static bool is_in_use(const struct endpoint *e, const char *host)
     return rc == RC_ADDR_IN_USE;
 }
 
-/* Bind the port on the addresses in `l`. As in sshd, success for one address family is enough. But
- * outside strict mode, fail if another program uses the port in the other family, because the
- * endpoint would receive some of that program's connections. */
+/* Bind the port on the addresses in `l`. As in sshd, it is enough if either IPv4 or IPv6 succeeds.
+ * But if the other one fails because a program already uses the port, fail too: the endpoint would
+ * receive some of that program's connections. Strict OpenSSH mode omits that check. */
 static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, struct err *err)
 {
     struct err why = {0};
     bool bound = false;
     trim(e, l);
-    /* Refuse a port that another program uses on loopback. Whichever address the endpoint binds,
-     * connections to localhost through the hub would be routed to the endpoint. */
+    /* Refuse the port if another program listens on it on loopback, even if we bind a different
+     * address. Otherwise, clients that ask the hub for localhost:PORT would reach this endpoint
+     * instead of that program. */
     if (l->bind_count == 1 && e->publication->n_bindings == 0 && !e->hub->permit.strict &&
         (is_in_use(e, "127.0.0.1") || is_in_use(e, "::1")))
         return err_set(err, RC_ADDR_IN_USE,
@@ -166,7 +168,8 @@ static void on_bound(void *arg, int fd, const struct err *err)
     if (err->rc == RC_OK &&
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
         monitor_unbind(e->hub->monitor, e->is.name.name);
-    /* for a new endpoint, the pending request reports the error */
+    /* If the endpoint is new (e->line is empty), the client's request is still waiting, and reports
+     * the error itself. */
     if (p->failure.rc != RC_OK && e->line.n > 0)
         publish_report(e, p->failure.text);
 }
@@ -205,7 +208,7 @@ enum rc publish(struct endpoint *e, const struct permit_listening *listening,
     enum rc rc = is_path ? bind_socket(e, rules, from, err) : bind_ports(e, listening, err);
     if (rc == RC_OK || rc == RC_AGAIN)
         return rc;
-    if (!is_path) /* keep the addresses that other claims on this port use */
+    if (!is_path) /* keep the addresses that other forwards of this port use */
         trim(e, NULL);
     if (is_path || e->publication->n_bindings == 0)
         unpublish(e);

@@ -1,5 +1,6 @@
-/* Answers a key's questions about its own rights (ssh/proto/rights.h). The answers come from the
- * functions that authorize real forwards, and reveal no more than a real request would. */
+/* Answers a client that asks which forwards its key is allowed (ssh/proto/rights.h). The answers
+ * come from the functions that authorize real forwards, and reveal no more than a real request
+ * would. */
 #include "ssh/proto/rights.h"
 
 #include "core/base/mem.h"
@@ -53,7 +54,8 @@ void rights_check(struct client_conn *cc, struct slice body)
         check_listen(cc, &f.addr);
     } else {
         permit_open(&cc->hub->permit, &cc->login, &f.addr, &o);
-        if (o.verdict.allowed) /* hide the text, which names the endpoint's account */
+        /* omit the explanation, which would reveal the account that owns the endpoint */
+        if (o.verdict.allowed)
             o.verdict.text[0] = '\0';
         answer(cc, &o.verdict, (struct ssh_forward_answer){.dials = o.dials});
     }

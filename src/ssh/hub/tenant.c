@@ -1,5 +1,6 @@
-/* Accounts, as last reported by the monitor, and tenants: the resource usage and limits of each key
- * in an account. */
+/* Keeps track of accounts and tenants. An account holds the data that the privileged helper last
+ * sent for a system user. A tenant is one key in one account, with its resource usage and
+ * limits. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 

@@ -23,8 +23,9 @@ bool transfer_approve(const struct client_conn *cc, const struct permit_listenin
     if (!e || !list_empty(&e->claims) || e->version != cc->account->version ||
         hub_now_s(cc->hub) < e->until_s)
         return false;
-    /* If the owner's certificate has merely expired, a shared authorized_keys line is not enough.
-     * Otherwise any device in a fleet could take the port of a device that renews late. */
+    /* If the owner's certificate has merely expired, it is not enough that the same authorized_keys
+     * line admits the new key and names the endpoint. A fleet shares one cert-authority line, so
+     * any device could take the port of one that renews late. */
     bool has_expired = e->until_s > 0;
     bool is_named = l->invites && !(has_expired && sshconf_at_eq(e->is.at, cc->login.at));
     if (!(is_named || is_same_device(e, cc)) ||

@@ -4,8 +4,8 @@
 #include "ssh/hub/inner.h"
 #include "ssh/proto/cert.h"
 
-/* Maximum time for rechecking endpoints while newer files are waiting. The newer files may remove a
- * key, so they must not wait long. */
+/* If the account's files change again during an update, the update spends at most this long on
+ * rechecking endpoints. The new change may remove a key, so it must not wait long. */
 #define ENDPOINTS_MS 1000u
 
 enum stage { TO_PARSE, TO_INSTALL, NOTES, SESSIONS, ENDPOINTS, FINISHED };
@@ -14,7 +14,7 @@ enum stage { TO_PARSE, TO_INSTALL, NOTES, SESSIONS, ENDPOINTS, FINISHED };
  * endpoints usually have the same owner. */
 struct absence {
     struct buf question; /* cache key: all inputs of the authorization */
-    struct buf line;     /* the endpoint's line in the names file */
+    struct buf line;     /* the endpoint's saved record, in the format of names.h */
     struct buf blob;
     bool is_listed;
     enum rc rc;
@@ -35,7 +35,7 @@ struct update {
     struct endpoint *absent;        /* the endpoint whose disconnected owner is being checked */
     struct absence absence;
     uint64_t now_s;
-    const struct sshconf_note *note; /* the next note to log */
+    const struct sshconf_note *note; /* the next warning or note from the parser to log */
 };
 
 static struct update *update_of(struct hub_job *job)
@@ -74,7 +74,8 @@ static void install(struct update *u)
     list_move_all(&u->endpoints, &a->endpoints);
 }
 
-/* Log the next note from parsing the key files. Return false if none is left. */
+/* Log the next warning or note that parsing the key files produced. Return false if none is
+ * left. */
 static bool log_note(struct update *u)
 {
     if (!u->note)

@@ -31,7 +31,7 @@ static void on_returned(struct lookup *l)
 
 static void keep(struct lookup *l)
 {
-    (void)l; /* nothing to free: the lookup is embedded in the account */
+    (void)l; /* nothing to free: `l` is embedded in struct account */
 }
 
 static void take_step(struct account *a)
@@ -103,7 +103,8 @@ void work_add_urgent(struct account *a, struct hub_job *job)
     struct list *after = a->jobs.next;
     if (after->next != &a->jobs && job_of(after->next)->has_begun)
         after = after->next;
-    /* One other job runs between two urgent ones, so that constant changes do not stop logins. */
+    /* Let one ordinary job, such as a login, run between two urgent jobs. Otherwise key files that
+     * change constantly would block all logins. */
     if (after->next != &a->jobs && job_of(after)->is_urgent)
         after = after->next;
     list_add_tail(after->next, &job->link);
