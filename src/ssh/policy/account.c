@@ -218,8 +218,9 @@ void permit_account_list(const struct permit_account *a, const struct sshconf_se
     if (which == PERMIT_FILES_ROOT && server->enrolled)
         list_file(&l, PERMIT_KEYS, PERMIT_ENROLLED,
                   arena_printf(arena, "%s/%s", server->enrolled, a->name));
-    /* List the Banner files for all users, because one account's files also supply the banner for
-     * user names that do not exist. */
+    /* Include every Banner file, even from Match blocks for other users. A client that gives a
+     * nonexistent user name also gets a banner, and the hub takes that banner from the files of an
+     * existing account. */
     if (which == PERMIT_FILES_ROOT && server->has_banner)
         sshconf_server_variants(server, &(struct sshconf_connection){0}, list_banner, &l);
 }

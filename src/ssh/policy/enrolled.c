@@ -5,8 +5,8 @@
 
 #include <time.h>
 
-/* A used or expired token can still log in for this long after its expiry time, but only so that
- * the hub can report why enrolment is refused. */
+/* A used or expired enrolment token can still log in for this long after its expiry time, but only
+ * so that the hub can report why enrolment is refused. */
 #define EXPLAIN_S (7 * 86400L)
 
 /* Append the record's permitlisten and permitopen options. An empty list is written as "none",

@@ -1,6 +1,7 @@
-/* Finds equivalent accounts by comparing two digests for each account: one of its key lines, and
- * one of its endpoints and of all allowed connections into and out of it. The second digest is a
- * sum, because equivalent accounts list the same connections in different orders. */
+/* Finds accounts that differ only in name, by comparing two hashes per account. The first covers
+ * the account's key lines. The second covers its tunnel endpoints and all allowed connections to
+ * and from it. The second is a sum of hashes, so that the order of the connections does not
+ * matter. */
 #include "ssh/policy/equivalents.h"
 
 #include "core/base/fnv.h"
@@ -43,8 +44,9 @@ static uint64_t digest_target(const struct permit_survey_target *p)
     return fnv_add(fnv_add(h, p->held), p->is.published);
 }
 
-/* Add to the hash the account at the other end of a connection, relative to account number `own`.
- * All other accounts with the same key lines as `own` give the same hash. */
+/* Add to hash `h` the account `other`, which has a connection to or from account number `own`. If
+ * both accounts have the same key lines, hash "/self" or "/twin" instead of the name, so that
+ * equivalent accounts get equal hashes. */
 static uint64_t add_other(const struct permit_equivalents *t, uint64_t h, size_t own,
                           const char *other)
 {

@@ -83,8 +83,8 @@ bool permit_gate_refuse(const struct permit_gate *g, enum permit_cause cause, co
     if (listens(g) && cause == PERMIT_SWITCHED_OFF)
         buf_printf(&text, "Server has disabled %s forwarding. ",
                    g->asked.is_path ? "streamlocal" : "port");
-    /* The advice comes before the rule's location, so that it survives if long names cause the line
-     * to be truncated. */
+    /* Put the suggested fix before the rule's location, so that the fix survives if the line is
+     * truncated. */
     buf_printf(&text, "open failed: %s (%s: %s)", fix, sshconf_where(v->at, where), v->rule);
     text_show(buf_slice(&text), v->text, sizeof(v->text));
     v->allowed = false;
@@ -200,9 +200,8 @@ static bool has_every_port(const struct sshconf_permits *list)
     return false;
 }
 
-/* Return true if sshd would allow this Unix socket path (strict mode only). sshd has no permit
- * lists for sockets: it listens on any path, and connects to any path if the list allows any
- * host. */
+/* In strict OpenSSH mode, return true if sshd would allow this Unix socket path. sshd has no permit
+ * lists for sockets: it listens on any path, and connects to any path if `list` allows any host. */
 static bool sshd_passes_path(const struct permit_gate *g, const struct sshconf_permits *list)
 {
     return g->hub->strict && g->asked.is_path && (listens(g) || has_every_port(list));

@@ -104,7 +104,7 @@ static void draw_arrows(const struct permit_survey *s, const struct permit_equiv
     }
 }
 
-/* Draw the left column. Like draw_targets, return the y coordinate of the column's end. */
+/* Draw the keys in the left column. Return the y coordinate at which the column ends. */
 static unsigned draw_keys(const struct permit_survey *s,
                           const struct permit_equivalents *equivalents, unsigned *key_y,
                           struct buf *out)

@@ -14,7 +14,9 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define FILE_COST 16u /* cost of one index search, expressed as bytes of parsed text */
+/* Estimated cost of looking up a key in one file's index. The unit is the work of parsing one
+ * byte. */
+#define FILE_COST 16u
 
 enum rc permit_line_parse(const struct permit_keys *k, const struct permit_file *f,
                           const struct permit_line *line, struct arena *arena,
@@ -308,8 +310,8 @@ bool permit_keys_are_blank(const struct permit_keys *k, const char *path)
     return !(needs_cas && has_cas);
 }
 
-/* Add to `sum` the cost of checking this key against one file. Stop counting once the sum exceeds
- * `max`. */
+/* Add to `sum` the estimated cost of checking this key against one file, mainly the bytes of the
+ * lines that must be parsed. Stop counting once the sum exceeds `max`. */
 static size_t add_cost(const struct permit_file *f, const char *fingerprint, size_t sum, size_t max)
 {
     size_t first;

@@ -1,5 +1,6 @@
-/* Authorizes remote forwards (ssh/policy/reach.h): which key may own an endpoint's name, and
- * whether the endpoint is published or pooled. */
+/* Authorizes remote forwards (ssh/policy/reach.h). Decides whether a key may own the requested
+ * address, whether the hub binds a real port or socket for it, and whether several sessions may
+ * serve it at once. */
 #include "core/base/ip.h"
 #include "ssh/policy/gate.h"
 
@@ -45,15 +46,15 @@ static bool pass_reserved(const struct permit_gate *g, const struct permit_liste
                               "%s is reserved on the hub; choose another port or path", g->shown);
 }
 
-/* Return the shell quote for a name. A tenant chooses the socket path, and an administrator may
- * paste the suggested command into a shell. */
+/* Return the quote to put around an address in a suggested shell command. A socket path needs
+ * quotes, because the client chooses it and an administrator may paste the command. */
 static const char *quote(const struct address *name)
 {
     return name->is_path ? "'" : "";
 }
 
-/* Check for conflicts with other keys' endpoints. Virtual names conflict only within an account;
- * published ports and paths conflict across all accounts. */
+/* Return false if another key already owns this address. If both forwards bind a real port or
+ * socket, they conflict across accounts. Otherwise they conflict only within one account. */
 static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 {
     const struct permit_hub *hub = g->hub;

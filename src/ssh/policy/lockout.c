@@ -7,8 +7,8 @@
 #include "ssh/proto/krl.h"
 
 struct search;
-/* A check that returns true if these rules refuse all logins, or all logins to search.account. The
- * check records the cause with blame(). */
+/* A test for one kind of configuration mistake that locks users out. Returns true if the settings
+ * `r` refuse every login (to s->account, if that is set), and records the cause with blame(). */
 typedef bool obstacle(struct search *s, const struct sshconf_rules *r);
 
 struct search {
@@ -36,8 +36,8 @@ static void try_variant(void *arg, const struct sshconf_rules *rules)
     s->lifted = s->lifted || !s->blocks(s, rules);
 }
 
-/* Return true if the obstacle blocks logins regardless of which Match blocks apply. In that case,
- * copy the cause to `outer`. */
+/* Return true if the test `blocks` finds a lockout no matter which Match blocks apply. In that
+ * case, copy the cause to `outer`. */
 static bool always(struct search *outer, const struct permit_account *a, obstacle *blocks)
 {
     struct search s = {outer->server, outer->files, a, blocks};
@@ -155,7 +155,7 @@ enum rc permit_lockout_check(const struct sshconf_server *server, struct sshconf
     AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct search s = {server, &files};
     if (sshconf_check_access(server, &s.at, NULL) != RC_OK)
-        return RC_OK; /* already reported in the configuration's notes */
+        return RC_OK; /* the configuration parser has already reported this lockout */
     for (size_t i = 0; i < ARRAY_LEN(obstacles); i++) {
         if (!always(&s, NULL, obstacles[i]))
             continue;

@@ -197,8 +197,8 @@ static bool is_not_revoked_by(struct trial *t, const char *path)
                   f->path);
 }
 
-/* For a CA's line: return true if CASignatureAlgorithms and PubkeyAcceptedAlgorithms could accept a
- * certificate from this CA. */
+/* The key being checked is a CA. Return true if CASignatureAlgorithms and PubkeyAcceptedAlgorithms
+ * could accept a certificate from it. */
 static bool ca_can_certify(struct trial *t)
 {
     const struct sshconf_string *of_cas = &t->login.rules.ca_signature_algorithms;
@@ -310,8 +310,8 @@ static bool obey_critical(struct trial *t, struct sshconf_at at, struct slice na
     return true;
 }
 
-/* Validate the certificate for this line, and restrict the line's options `o` by the certificate's
- * options. */
+/* Validate the certificate against the key file line that matched it. `o` holds that line's
+ * options; add the certificate's restrictions to them. */
 static bool certificate_agrees(struct trial *t, struct sshconf_at at, enum permit_role role,
                                struct sshconf_key_options *o)
 {
@@ -339,8 +339,8 @@ static bool certificate_agrees(struct trial *t, struct sshconf_at at, enum permi
     o->no_port_forwarding = o->no_port_forwarding || !has_extension(cert, "permit-port-forwarding");
     o->no_pty = o->no_pty || !has_extension(cert, "permit-pty");
     o->no_touch_required =
-        (o->no_touch_required || role == PERMIT_CAS) && /* CA files have no options */
-        has_extension(cert, "no-touch-required");
+        /* TrustedUserCAKeys lines have no options */
+        (o->no_touch_required || role == PERMIT_CAS) && has_extension(cert, "no-touch-required");
     return true;
 }
 
@@ -488,7 +488,9 @@ static bool key_is_usable(struct trial *t)
 {
     struct pki_key *loaded = NULL;
     struct err why = {0};
-    if (t->attempt->key.proved) /* already verified; this halves the cost of a recheck */
+    /* The key has already verified the client's signature, so it is usable. Not loading it again
+     * halves the cost of rechecking a session. */
+    if (t->attempt->key.proved)
         return true;
     enum rc rc = ssh_key_load(&t->key, &loaded, &why);
     pki_key_free(loaded);

@@ -53,8 +53,8 @@ static bool is_same_host(const char *written, struct address asked)
     return address_eq(&addr, &asked);
 }
 
-/* sshd converts the requested host to lower case but not the pattern, so a pattern with capitals
- * never matches. */
+/* Match a listen host as sshd does: it converts the requested host to lower case but not the
+ * pattern, so a pattern with capitals never matches. */
 static bool listen_host_fits(const char *pattern, const char *host)
 {
     return !strpbrk(pattern, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") &&

@@ -1,14 +1,14 @@
-/* Authorizes local forwards (ssh/policy/reach.h). One address can refer both to a real service and
- * to an endpoint in each account. The key's permission for the real service is determined first,
- * from the files alone, and then the best endpoint that the key may use. The verdict never reveals
- * an endpoint that the key may not use. */
+/* Authorizes local forwards (ssh/policy/reach.h). An address such as localhost:8001 can mean a real
+ * service, and also a tunnel endpoint (a remote forward) in each account. First, the configuration
+ * files alone decide whether the key may reach the real service. Then the best endpoint that the
+ * key may use is chosen. The result never reveals an endpoint that the key may not use. */
 #include "ssh/policy/gate.h"
 
 #include <stdio.h>
 
-/* Why a key may reach a tunnel endpoint, in increasing priority. If several endpoints have the same
- * name, the highest priority wins, so that a tenant cannot capture connections that the
- * administrator meant for another tenant. */
+/* Why a key may reach a tunnel endpoint, in increasing priority. If several accounts have an
+ * endpoint with the same name, the highest priority wins. One user therefore cannot capture
+ * connections that the administrator meant for another. */
 enum claim {
     CLAIM_NONE,
     CLAIM_ALLOWED,      /* the endpoint's owner sent allow= for this key */
@@ -29,14 +29,17 @@ struct grant {
 struct search {
     struct permit_gate gate;
     struct address name;
-    enum permit_fit real; /* how well the key's rules match the real service */
-    struct grant awaited; /* best grant for an endpoint of this name, even if none exists */
-    bool is_device;       /* an invitation reserves the name in the login's account */
+    /* whether the key may reach the real service: no, by wildcard, or by exact name */
+    enum permit_fit real;
+    /* the policy's best grant for a tunnel endpoint of this name, whether or not the endpoint
+     * exists */
+    struct grant awaited;
+    bool is_device; /* the port is reserved for an enrolled device of this account */
 };
 
-/* Find the best grant for this login and address. With for_endpoint, consider only grants that name
- * an account matching `account` (NULL matches all). Otherwise consider only grants without an
- * account. */
+/* Find the policy grant that best matches this login and address. With for_endpoint, search the
+ * grants of the form ACCOUNT/ADDRESS whose ACCOUNT matches `account` (NULL matches all). Otherwise
+ * search the grants for a plain ADDRESS. */
 static struct grant find_grant(const struct search *s, bool for_endpoint, const char *account)
 {
     struct grant best = {0};
@@ -55,8 +58,9 @@ static void cite_rule(const struct search *s, const struct permit_rule *r)
     permit_gate_cite(&s->gate, r->at, "%s", r->text);
 }
 
-/* Apply address_narrow to the target for each matching list entry. If the entries give different
- * results, leave the target unchanged. */
+/* Restrict the target to exactly what the matching entries of `list` allow. For example, localhost
+ * becomes 127.0.0.1 if the entry names 127.0.0.1. If the entries give different results, leave the
+ * target unchanged. */
 static void narrow(const struct sshconf_permits *list, struct address *target)
 {
     struct address agreed = *target;
@@ -90,14 +94,16 @@ static enum permit_fit find_real_right(const struct search *s, struct address *t
     if (g->login->options.open.n == 0 && g->by_ceiling.fit != PERMIT_MISSES &&
         !permit_gate_is_one_way(g)) {
         permit_gate_cite(g, g->ceiling_at, "%s %s", g->keyword, g->by_ceiling.text);
-        return PERMIT_COVERS; /* a global PermitOpen never grants access to an endpoint */
+        /* Treat even an exact PermitOpen entry as a wildcard match, so that it never grants access
+         * to a tunnel endpoint. */
+        return PERMIT_COVERS;
     }
     permit_gate_cite_key(g);
     return g->by_key.fit;
 }
 
-/* Return the `owners` rule that makes the endpoint owner's allow= valid for this login, or NULL if
- * there is none. */
+/* An endpoint's owner can admit other keys with the allow= command, if an `owners` rule in the
+ * policy permits that. Return the rule if this login was admitted that way, or else NULL. */
 static const struct permit_rule *find_consent(const struct search *s,
                                               const struct permit_endpoint *e)
 {
@@ -111,8 +117,9 @@ static const struct permit_rule *find_consent(const struct search *s,
     return r;
 }
 
-/* Return true if this key is unrestricted, so that another key's permitlisten can admit it. This
- * never applies to an enrolled device's port, which only explicit rules make reachable. */
+/* A tunnel endpoint that its owner's permitlisten names is open to all unrestricted keys of the
+ * account. Return true if this key is such a key. An enrolled device's port is the exception: only
+ * explicit rules make it reachable. */
 static bool may_be_invited(const struct search *s)
 {
     const struct sshconf_key_options *o = &s->gate.login->options;
@@ -121,7 +128,7 @@ static bool may_be_invited(const struct search *s)
 
 struct candidate {
     enum claim claim;
-    const struct permit_rule *rule; /* the policy rule behind the claim, or NULL */
+    const struct permit_rule *rule; /* the policy rule that allows access, or NULL */
 };
 
 static struct candidate rank_endpoint(const struct search *s, const struct permit_endpoint *e)
@@ -198,8 +205,8 @@ static const char *find_promise(const struct search *s)
     return is_own_name(s) || (claims && expected) ? l->account : NULL;
 }
 
-/* Prepare the error text for the case that nothing listens. `account` is that of the endpoint that
- * the key may reach, or NULL if there is none. */
+/* Prepare the error text for the case that nothing listens on the address. `account` is the account
+ * in which the key may reach an endpoint of this name, or NULL. */
 static void explain_absence(const struct search *s, const char *account, struct permit_opening *out)
 {
     const struct permit_gate *g = &s->gate;

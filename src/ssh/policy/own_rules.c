@@ -38,8 +38,8 @@ static bool is_any(const struct address *addr)
     return strcmp(addr->name, addr->is_path ? "any" : "*") == 0;
 }
 
-/* Restrict an sshd_config list entry to the part that also matches the pattern. Return false if the
- * two do not overlap. */
+/* Narrow `entry`, an address from a list such as PermitOpen, to the addresses that also match
+ * `pattern`. For example, db:* and *:5432 give db:5432. Return false if the two do not overlap. */
 static bool intersect(const struct address *pattern, struct address *entry)
 {
     struct permit_rule rule = {.addr = *pattern};
@@ -54,9 +54,9 @@ static bool intersect(const struct address *pattern, struct address *entry)
     return permit_match_rule(&rule, NULL, &name) != PERMIT_MISSES;
 }
 
-/* Add a rule's address to the page. For a wildcard rule, also add the matching entries of
- * sshd_config's permit list: that list may leave only a few usable addresses, which a client could
- * not guess. */
+/* Add a rule's address to the output. For a wildcard rule, also add the matching entries of
+ * PermitOpen or PermitListen. Those settings may leave only a few usable addresses, which a client
+ * could not guess. */
 static void add_rule(struct page *p, bool listens, const struct address *addr, const char *account)
 {
     const struct sshconf_permits *ceiling = ceiling_of(p->rules, listens, addr->is_path);
@@ -78,8 +78,9 @@ static void add_list(struct page *p, bool listens, const struct sshconf_permits 
             (is_own ? add_rule : add)(p, listens, &addr, NULL);
 }
 
-/* The lists of sshd_config give rights only to a key without a list of its own. They can name
- * other tenants' addresses, so a key that may not forward in this direction must not see them. */
+/* List the addresses for one direction, -L or -R. Add the entries of PermitOpen or PermitListen
+ * only if the key has no list of its own and may forward in this direction. Other keys must not see
+ * those entries, which can name other users' addresses. */
 static void add_direction(struct page *p, bool listens, const struct permit_hub *hub,
                           const struct permit_login *l)
 {

@@ -89,7 +89,9 @@ struct permit_verdict permit_question_listen(struct permit_survey *s,
                                              const struct permit_question *t)
 {
     struct permit_listening l = {0};
-    s->predicts = false; /* ignore predicted endpoints: any permitted key could listen first */
+    /* Ignore endpoints that are only configured and do not exist yet, because any permitted key
+     * could be the first to listen. */
+    s->predicts = false;
     if (!key->refusal && (!t->account[0] || strcmp(key->login.account, t->account) == 0))
         permit_listen(&s->hub, &key->login, &t->asked, &l);
     s->predicts = true;

@@ -4,7 +4,9 @@
 #include "ssh/policy/match.h"
 #include "ssh/policy/survey.h"
 
-#define NAMES_BYTES 500 /* limit for the key names in one note; longer lists are split */
+/* A report lists about this many bytes of key names; a longer list is split over several
+ * reports. */
+#define NAMES_BYTES 500
 
 static void review_rule(struct permit_survey *s, enum permit_section section,
                         const struct permit_rule *r)
@@ -36,8 +38,8 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
                          : "no key may log in to the account that the tunnel endpoint belongs to");
 }
 
-/* Find another key that could listen on this address although no permitlisten names it for that
- * key. */
+/* Find another key that could take this address with a remote forward, although that key's
+ * permitlisten does not name the address. */
 static const struct permit_survey_key *find_squatter(const struct permit_survey *s,
                                                      const struct permit_survey_key *key,
                                                      const struct address *name)
@@ -100,8 +102,9 @@ static void note_invited(struct permit_survey *s, const struct permit_survey_tar
     buf_clear(names);
 }
 
-/* Report the keys that permitlisten admits to this endpoint. In OpenSSH, permitlisten only
- * restricts, so an administrator may not expect it to grant access. */
+/* In moat, a permitlisten that names an address also lets the account's unrestricted keys connect
+ * to it. Report those keys. In OpenSSH, permitlisten only restricts, so an administrator may not
+ * expect this. */
 static void review_invitation(struct permit_survey *s, const struct permit_survey_target *addr)
 {
     AUTO(buf_fini) struct buf names = {0};
@@ -148,8 +151,8 @@ static void review_refusal(struct permit_survey *s, const struct permit_survey_k
                      key->refusal);
 }
 
-/* Report enrolled keys on a hub that is managed by an access file, because that file's tests do not
- * cover them. */
+/* If the hub's configuration was generated from an access file ("moat access ssh"), report every
+ * enrolled key. The tests in the access file do not cover such keys. */
 static void review_generated(struct permit_survey *s)
 {
     bool is_generated =
@@ -170,7 +173,8 @@ void permit_survey_review(struct permit_survey *s)
     review_generated(s);
     for (const struct permit_survey_key *k = s->keys; k; k = k->next) {
         has_unrestricted = has_unrestricted || !k->login.options.restricted;
-        /* an enrolled key's expiry (--for) is intended */
+        /* Do not warn about an enrolled key that has expired: it was invited for a limited time
+         * (--for). */
         if (k->refusal && !(k->record && strstr(k->refusal, "entry expired")))
             review_refusal(s, k);
     }

@@ -9,8 +9,8 @@
 
 #define ANY_PORT (-1)
 
-/* A key and a port that the key might reach. These pairs are a prefilter: testing every key of a
- * fleet against every target would take minutes. */
+/* A key and a port that the key might reach. Only these pairs get the full access check, because
+ * checking every key of a large fleet against every address would take minutes. */
 struct candidate {
     const struct permit_survey_key *key;
     int port;
@@ -33,7 +33,8 @@ static const struct permit_endpoint *next_endpoint(void *arg, const struct addre
 {
     const struct permit_survey *s = arg;
     const struct permit_survey_target *p = (const void *)after;
-    /* permit_survey_reaches uses a temporary survey with a single target and an empty map. */
+    /* The hash map is empty only in the temporary survey that permit_survey_reaches builds. That
+     * survey has a single target, in s->targets. */
     const struct permit_survey_target *first =
         s->by_name.n ? permit_survey_alike(s, name) : s->targets;
     for (p = p ? p->alike : first; p; p = p->alike)
@@ -138,8 +139,8 @@ void permit_survey_add_keys(struct permit_survey *s, struct permit_keys *keys, c
 
 /* ---- Targets ---- */
 
-/* Find or add a target. If several keys are configured to listen on the same name, each gets its
- * own target. */
+/* Find or add a target, that is, an address that keys may connect to. If several keys are
+ * configured to listen on the same address, each gets its own target. */
 static struct permit_survey_target *add_target(struct permit_survey *s, struct permit_endpoint e)
 {
     char name[ADDRESS_TEXT_MAX];

@@ -15,7 +15,7 @@ struct first_line {
 
 struct walk {
     const struct permit_keys *keys;
-    struct permit_attempt attempt; /* its key is set to the key or CA being checked */
+    struct permit_attempt attempt; /* attempt.key is the key or CA being checked */
     const char *principals;        /* AuthorizedPrincipalsFile */
     void (*visit)(void *arg, struct permit_login *login, const struct permit_refusal *refusal);
     void *arg;
