@@ -19,12 +19,13 @@
 #define PAUSE_MS     20
 #define LARGE        (256u << 10) /* bytes; smaller key files are reread for every login */
 
-/* One pass of stat(2) over a set of files. `stamp` is a hash of their metadata. */
+/* The state while calling stat(2) on a set of files to detect changes. `stamp` accumulates a hash
+ * of their metadata. */
 struct look {
     uint64_t stamp;
     struct sshconf_budget *budget; /* CPU time limit, or NULL */
     bool avoids_links;
-    bool is_incomplete; /* the pass hit a symlink or used up its budget */
+    bool is_incomplete; /* stopped early, at a symlink or at the CPU time limit */
 };
 
 static struct sshconf_budget budget_of(unsigned ms)
@@ -78,9 +79,9 @@ static struct slice own_record(const struct account_files *r)
     return slice_of(r->files.read.record.p, r->own_bytes);
 }
 
-/* Compute the stamp of an account's files; return false if the pass is incomplete. The account's
- * own files are checked with its user ID, because root must not follow a user's symlinks and may
- * not have access to a home on NFS. */
+/* Hash the metadata of an account's files into *stamp. Return false if a symlink or the CPU time
+ * limit stopped the check. The account's own files are checked with its user ID, because root must
+ * not follow a user's symlinks and may not have access to a home on NFS. */
 static bool stamp_account(const struct account_files *r, struct look own, uint64_t *stamp)
 {
     if (privileges_borrow(&r->account, NULL) == RC_OK)
@@ -103,9 +104,9 @@ static bool stamp_within_budget(struct account_files *r, uint64_t *stamp)
     return is_complete;
 }
 
-/* Record a new stamp, and return true if the files should be read: they have changed and are now
- * stable, or they keep changing. The stamp is always taken before the read, so no change is
- * missed. */
+/* Record `stamp`, the latest hash of the files' metadata. Return true if the files should be read:
+ * they have changed and are now stable, or they keep changing. The hash is always computed before
+ * the read, so no change is missed. */
 static bool is_due(struct tracked_files *files, uint64_t stamp)
 {
     bool rests = stamp == files->stamp;
@@ -231,8 +232,9 @@ struct search {
     enum forwarder_search result;
 };
 
-/* Return true if the search must stop. This function also polls the account's files, because no
- * other task does so during a search, and removing a key must take effect promptly. */
+/* Return true if the search for a key that may forward must stop. Also poll the account's files
+ * here, because nothing else does so during the search, and removing a key must take effect
+ * promptly. */
 static bool is_canceled(void *arg)
 {
     struct search *s = arg;

@@ -9,19 +9,22 @@
 #include <poll.h>
 #include <stdlib.h>
 
-/* Reread an account after this many polls, to notice changes that stat does not show: in directory
- * services, or in directory permissions. */
+/* Reread an account after this many polls, to notice changes that stat on its files does not show:
+ * changes in a user database such as LDAP, or in directory permissions. */
 #define REREAD_POLLS 32u
 /* If polling an account takes longer than this, its next SLOW_POLLS polls run on a thread. */
 #define SLOW_POLL_NS NS_PER_MS
 #define SLOW_POLLS   400u
-/* After resolving an account's paths, delay the next poll by this multiple of the CPU time used. */
+/* Resolving the paths of an account's key files can be expensive. Delay the account's next poll by
+ * this multiple of the CPU time that it took. */
 #define PAUSE_FACTOR 4u
-#define RESTARTS_MAX 4u   /* limit on consecutive search restarts caused by file changes */
+/* A change to the key files restarts the search for a key that may forward. Give up after this many
+ * consecutive restarts. */
+#define RESTARTS_MAX 4u
 #define LAST_TASK_MS 2000 /* at shutdown, how long to wait for a running task */
 
-/* The work that an account needs. Among POLL, CHECK and READ, each value includes the earlier
- * ones. */
+/* What must be done next for an account. NEED_READ also satisfies NEED_CHECK, and NEED_CHECK also
+ * satisfies NEED_POLL. */
 enum need {
     NEED_NOTHING,
     NEED_POLL,  /* read the files if they have changed and are stable */
@@ -42,15 +45,19 @@ struct followed {
     bool must_send; /* send the account to the hub even if nothing has changed */
     bool forgotten; /* drop the account as soon as it is not busy */
     bool forwards;  /* cached result: some key may forward; cleared on any change */
-    uint64_t read_at, slow_until, paused_until; /* values of follow.polls */
-    size_t sent;                                /* bytes of the file record sent so far */
-    /* Waiting requests: lookups for the next task, lookups for the current task, and socket
-     * requests. */
+    /* Times, counted in polls (follow.polls): when the files were last read, until when polling
+     * runs on a thread, and until when polling is suspended. */
+    uint64_t read_at, slow_until, paused_until;
+    size_t sent; /* bytes of the account's files sent so far */
+    /* Requests from the hub that are waiting. next_lookups: account lookups that the next read of
+     * the files will answer. lookups: those that the current read will answer. sockets: requests to
+     * bind or connect a Unix socket. */
     struct list next_lookups, lookups, sockets;
     struct list ready;
     unsigned restarts;
-    unsigned n_lookups, n_sockets; /* request counts over the four lists above */
-    atomic_bool cancel;            /* tells the running search to stop */
+    /* number of lookups and of socket requests in the four lists above */
+    unsigned n_lookups, n_sockets;
+    atomic_bool cancel; /* stops the running search for a key that may forward */
 
     /* While the task runs, its thread owns the following fields. */
     struct task task;
@@ -131,8 +138,9 @@ static void begin(struct followed *a, enum need need)
     tasks_start(&a->follow->tasks, &a->task);
 }
 
-/* Start the account's next task, if any. File reads alternate with key searches for socket
- * requests, so that neither starves the other. */
+/* Start the account's next background task, if any. A task either reads the account's files or
+ * searches them for a key that may forward. The two kinds alternate, so that neither starves the
+ * other. */
 static void start_next_task(struct followed *a)
 {
     if (a->busy)
@@ -185,8 +193,9 @@ static bool is_same_way(const struct sshconf_connection *x, const struct sshconf
                   y->local_address ? y->local_address : "") == 0;
 }
 
-/* Answer socket requests after a key search. Success applies to all requests; a refusal applies
- * only to requests with the addresses that the search used. */
+/* The search for a key that may forward has finished; answer the waiting Unix socket requests. If
+ * it found a key, all requests proceed. Otherwise refuse only the requests whose connection has the
+ * addresses that the search used. */
 static void answer_sockets(struct followed *a)
 {
     struct err err = {0};
@@ -200,8 +209,9 @@ static void answer_sockets(struct followed *a)
             make_ready(a, request_of(link), &err);
 }
 
-/* Fail the socket requests after too many search restarts. Otherwise files that keep changing would
- * occupy a thread forever. */
+/* The key files changed during the search for a key that may forward, so the search must restart.
+ * After too many restarts, fail the waiting Unix socket requests. Otherwise files that keep
+ * changing would occupy a thread forever. */
 static void count_restart(struct followed *a)
 {
     struct err err = {0};
@@ -236,8 +246,8 @@ static void done(struct task *t)
     list_add_tail(&a->follow->to_send, &a->in_queue);
 }
 
-/* Send the next piece of an account's files to the hub. Accounts are served round-robin, so that a
- * large record does not delay a small one. */
+/* Send the next piece of an account's files to the hub. Accounts are served round-robin, so that
+ * large files of one account do not delay the others. */
 static void send_piece(struct followed *a)
 {
     AUTO(buf_fini) struct buf body = {0};
@@ -308,7 +318,9 @@ static void read_config(struct follow *f, bool tell_anyway)
         sshconf_server_free(config.server);
         return;
     }
-    if (config.server && f->server) /* the hub checks the first configuration itself */
+    /* Check whether a reloaded configuration locks everybody out. At startup the hub does this
+     * check itself. */
+    if (config.server && f->server)
         lockout_check(&f->lockout, config.server, &f->tasks, f->socket);
     if (config.server) {
         sshconf_server_free(f->server);
@@ -383,8 +395,9 @@ void follow_poll(struct follow *f)
         read_config(f, false);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        /* Schedule a poll after a key search. Other tasks check the files themselves, but
-         * back-to-back searches could postpone polling forever. */
+        /* If a search for a key that may forward is running, schedule a poll of the files after it.
+         * Other tasks check the files themselves, but back-to-back searches could postpone polling
+         * forever. */
         if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
             a->need = NEED_POLL;
         if (a->busy || a->forgotten || !a->account.name || f->polls < a->paused_until)

@@ -111,8 +111,8 @@ static void send_calls(struct helper *h)
     fd_watch_set_events(h->watch, h->out.n > 0 ? IO_READABLE | IO_WRITABLE : IO_READABLE);
 }
 
-/* Find and unlink the deferred call that the current message answers, and strip the call's number
- * from the message body. */
+/* The current message is the late response to a call that the helper had deferred. It starts with
+ * that call's number. Strip the number, then unlink and return the call. */
 static struct monitor_call *take_deferred(struct helper *h)
 {
     struct rd r = {.in = h->in.body};

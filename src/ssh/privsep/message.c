@@ -50,7 +50,7 @@ static enum rc fill(int socket, struct message *m, size_t until)
             .msg_iov = &(struct iovec){m->bytes.p + m->bytes.n, until - m->bytes.n},
             .msg_iovlen = 1,
             .msg_control = &rights,
-            /* the kernel closes extra descriptors */
+            /* accept one descriptor per message; the kernel closes any others */
             .msg_controllen = m->fd < 0 ? CMSG_LEN(sizeof(int)) : 0,
         };
         ssize_t n = recvmsg(socket, &h, MSG_CMSG_CLOEXEC);

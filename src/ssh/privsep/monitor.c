@@ -1,4 +1,5 @@
-/* The hub's side of the monitor protocol. The monitor process itself is in monitor_process.c. */
+/* The hub's interface to the monitor, its privileged helper process. The monitor itself is in
+ * monitor_process.c. */
 #include "ssh/privsep/monitor.h"
 
 #include "core/base/mem.h"
@@ -22,7 +23,7 @@ struct monitor {
     uint64_t binds;
 };
 
-/* An account's file record that is being reassembled from pieces. */
+/* The contents of an account's files, which the monitor sends in several messages. */
 struct arrival {
     struct list link;
     char *name;

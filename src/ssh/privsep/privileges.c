@@ -44,9 +44,9 @@ struct privileges privileges_choose(void)
     return (struct privileges){NOBODY, NOBODY};
 }
 
-/* Give the directory to the hub's user, because the hub may have run as another user before. Only
- * the previous owner's regular files are changed: that user could have added hard links to other
- * users' files. */
+/* Give the directory and its files to the hub's user, because the hub may have run as another user
+ * before. Change only regular files that this previous user owns, because that user could have
+ * added hard links to other users' files. */
 static bool hand_over(const struct privileges *p, int dir)
 {
     struct stat before;
@@ -60,7 +60,7 @@ static bool hand_over(const struct privileges *p, int dir)
         if (file < 0)
             continue;
         if (fstat(file, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == before.st_uid)
-            /* a failure is reported on open */
+            /* ignore errors: the hub reports them when it opens the file */
             (void)!fchownat(file, "", p->uid, p->gid, AT_EMPTY_PATH);
         close(file);
     }
@@ -146,5 +146,6 @@ void privileges_return(void)
     if (getuid() != 0)
         return;
     must(act_as_user(0) && act_as_group(getgid()));
-    (void)FOR_THREAD(setgroups, 0L, NULL); /* if this fails, no groups were set either */
+    /* if this fails, so did setgroups in privileges_borrow, and there is nothing to undo */
+    (void)FOR_THREAD(setgroups, 0L, NULL);
 }

@@ -1,4 +1,5 @@
-/* The hub's side of the signer protocol. The signer process itself is in signer_process.c. */
+/* The hub's interface to the signer, the helper process that holds the private host keys. The
+ * signer itself is in signer_process.c. */
 #include "ssh/privsep/signer.h"
 
 #include "core/base/mem.h"

@@ -29,7 +29,9 @@ struct bound {
     struct list link;
     uint64_t serial;
     struct inode inode;
-    struct buf account; /* encoded copy, since the account may be deleted before the socket is */
+    /* the owning account, serialized; it is needed to remove the socket even if the account has
+     * been deleted */
+    struct buf account;
     char path[PATH_BYTES];
 };
 
@@ -221,8 +223,9 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
     return fd;
 }
 
-/* Return true if the socket's peer is the hub or this helper. Unlike the inode check, this works
- * even if the socket file was renamed before its inode was recorded. */
+/* Return true if the hub or this helper created the listening socket that `fd` is connected to.
+ * connect_path also compares inodes, but misses a socket whose file was renamed just after bind,
+ * before its inode was recorded. */
 static bool leads_to_hub(const struct sockets *s, int fd)
 {
     struct ucred peer;
@@ -234,7 +237,9 @@ static int connect_path(const struct sockets *s, const char *path, struct inode 
 {
     bool isolates = !s->opt->args.strict;
     AUTO(fd_close_at) int file = resolve(s, path);
-    if (file < 0) /* ENOTDIR would reveal that a published socket exists */
+    /* Report ENOTDIR as ENOENT. Otherwise a client could detect one of the hub's sockets by asking
+     * for SOCKET/x. */
+    if (file < 0)
         return fail(isolates && errno == ENOTDIR ? ENOENT : errno);
     struct inode inode = socket_at(file, "");
     if (same(inode, control) || (isolates && is_bound(s, inode)))
