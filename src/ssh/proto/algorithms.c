@@ -12,7 +12,8 @@ static const struct algorithm {
     unsigned purposes;
     const char *name;
     const char *plain; /* for a certificate algorithm, the name used in signatures */
-    const char *blob;  /* key type name in the blob, if different (RFC 8332 section 3) */
+    /* key type in the encoded public key, if it differs from `name` (RFC 8332 section 3) */
+    const char *blob;
 } algorithms[] = {
     {TO(SSH_FOR_KEX), "mlkem768x25519-sha256"},
     {TO(SSH_FOR_KEX), "curve25519-sha256"},
@@ -73,8 +74,8 @@ const char *ssh_algorithm_find(enum ssh_purpose purpose, struct slice name)
     return a ? a->name : NULL;
 }
 
-/* Append the algorithms that match the patterns (or, if `matching` is false, that do not). Skip
- * those already in `out`. */
+/* Append to `out` each algorithm that matches the patterns. If `matching` is false, append each one
+ * that does not match instead. Skip those already in `out`. */
 static void add(enum ssh_purpose purpose, struct slice patterns, bool matching, struct buf *out)
 {
     const char *name;

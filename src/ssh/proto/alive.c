@@ -15,11 +15,16 @@
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
-#define SLOWEST_BYTES_PER_S 640u  /* link speed assumed for the initial checkpoint spacing */
-#define PACKET_MIN          1024u /* checkpoints never limit a packet's data to less than this */
-#define SPACING_SHARE       32u   /* spacing grows by 1/32 of the recently confirmed bytes */
-#define BACKLOG_MIN         4096u /* fewer bytes do not delay a message noticeably */
-#define HEARTBEAT_NS        (500ull * NS_PER_MS)
+/* link speed assumed until the peer has answered some checkpoints */
+#define SLOWEST_BYTES_PER_S 640u
+/* a data packet is never cut below this size to fit in a checkpoint */
+#define PACKET_MIN 1024u
+/* The number of bytes between checkpoints grows by 1/32 of the bytes that the peer has recently
+ * confirmed. */
+#define SPACING_SHARE 32u
+/* a send queue shorter than this does not delay a message noticeably */
+#define BACKLOG_MIN  4096u
+#define HEARTBEAT_NS (500ull * NS_PER_MS)
 
 static uint64_t interval_ns(const struct ssh_alive *a)
 {
@@ -59,10 +64,10 @@ static void on_checkpoint(void *arg, enum rc rc, struct slice body)
     a->confirmed = position;
 }
 
-/* Return the limit on unanswered checkpoints. Go's SSH library stops reading when 16 requests are
- * unanswered, and during a key exchange it cannot answer until it has read our exchange messages.
- * Programs that use that library set their own version strings, so every unknown peer gets the low
- * limit. */
+/* Return how many checkpoints (keepalive requests sent between data) may be unanswered. Go's SSH
+ * library stops reading when 16 requests are unanswered. During a key exchange that is a deadlock,
+ * because it cannot answer until it has read our exchange messages. Programs that use the library
+ * set their own version strings, so every unknown peer gets the low limit. */
 static size_t checkpoints_max(const struct ssh_session *s)
 {
     static const char *const known[] = {"SSH-2.0-OpenSSH", "SSH-2.0-dropbear", SSH_PRODUCT};
@@ -72,8 +77,8 @@ static size_t checkpoints_max(const struct ssh_session *s)
     return SSH_CHECKPOINTS_FEW;
 }
 
-/* Return the number of data bytes between checkpoints, or UINT64_MAX if no checkpoint may be sent
- * now. */
+/* Return how many data bytes to send between two checkpoints (keepalive requests), or UINT64_MAX if
+ * no checkpoint may be sent now. */
 static uint64_t spacing_of(const struct ssh_session *s)
 {
     const struct ssh_alive *a = &s->alive;
@@ -156,9 +161,10 @@ void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
     c->probes_before = c->session->alive.probes_sent;
 }
 
-/* Return true if a pending DNS lookup at the peer may explain its silence. An open request counts
- * only if it was sent before the first unanswered probe and after every answered probe. A name that
- * resolved quickly earlier counts too, because the name server may have failed since. */
+/* Return true if the peer may be silent because it is blocked in a DNS lookup for a channel that we
+ * asked it to open. That is possible only if we sent the open request before the first unanswered
+ * probe, and the peer has answered no probe sent after it. This applies even to a name that
+ * resolved quickly earlier, because the name server may have failed since. */
 static bool is_resolving(const struct ssh_session *s)
 {
     uint64_t probed_ns = s->alive.heard_ns + interval_ns(&s->alive);
@@ -171,8 +177,8 @@ static bool is_resolving(const struct ssh_session *s)
     return false;
 }
 
-/* Estimate the seconds needed to deliver the unconfirmed data: twice the time at the measured rate,
- * or the time at SLOWEST_BYTES_PER_S if no rate is known. */
+/* Estimate the seconds needed to deliver the data that the peer has not confirmed yet. Use half the
+ * measured rate, or SLOWEST_BYTES_PER_S if no rate is known. */
 static double backlog_s(const struct ssh_alive *a)
 {
     double waiting = (double)(a->sent - a->confirmed);
@@ -194,8 +200,9 @@ static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
            silent_s < SSH_BACKLOG_S;
 }
 
-/* Treat delivery progress as a sign of life. The progress is backdated to the previous poll, so
- * that a broken link is detected as quickly as a silent peer. */
+/* If the underlying connection has delivered more of our data, treat that as a sign of life. Assume
+ * that it happened at the time of the previous poll, so that a broken link is detected as quickly
+ * as a silent peer. */
 static void poll_transport(struct ssh_session *s)
 {
     struct ssh_alive *a = &s->alive;
@@ -257,8 +264,8 @@ void ssh_session_keep_alive(struct ssh_session *s, uint32_t interval_ms, uint32_
 
 /* ---- Heartbeats ---- */
 
-/* The packet is encrypted directly instead of queued, because heartbeats are also needed during a
- * key exchange (RFC 4253 section 7.1 allows this). */
+/* Send SSH_MSG_IGNORE as a heartbeat. Bypass the send queue, because heartbeats are also needed
+ * during a key exchange (RFC 4253 section 7.1 allows this). */
 void ssh_session_send_ignore(struct ssh_session *s)
 {
     if (s->phase <= PHASE_KEYS || ssh_is_over(s) || s->sealed.n > 0)

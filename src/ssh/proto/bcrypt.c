@@ -126,7 +126,7 @@ void ssh_bcrypt_pbkdf(struct slice passphrase, struct slice salt, uint32_t round
                       size_t n)
 {
     struct derivation d;
-    /* little-endian, unlike standard bcrypt */
+    /* the previous round's hash; its words are read as little-endian, unlike in standard bcrypt */
     const struct slice last = slice_of(d.hash, HASH_LEN);
     const size_t blocks = (n + HASH_LEN - 1) / HASH_LEN;
     must(rounds > 0);

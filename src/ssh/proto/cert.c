@@ -35,7 +35,7 @@ void ssh_cert_issue(const struct ssh_cert *cert, const struct pki_key *ca, struc
     ssh_wr_string(out, slice_str(cert->key.type->certified));
     ssh_wr_string(out, cert->nonce.n > 0 ? cert->nonce : slice_of(random.nonce, NONCE_BYTES));
     buf_append_slice(out, cert->key.fields);
-    /* never 0, which means "no serial" */
+    /* A random serial is made odd so that it is never 0, which means "no serial". */
     buf_append_u64_big(out, cert->serial ? cert->serial : random.serial | 1);
     buf_append_u32_big(out, cert->kind);
     ssh_wr_string(out, cert->id);

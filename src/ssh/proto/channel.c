@@ -87,9 +87,9 @@ static void close_layer(struct ssh_channel *c)
         layer->ops->close(layer, c->why);
 }
 
-/* Apply pending state changes. Never call this function from inside a call by the layer. The peer's
- * CLOSE is answered only after the layer has received all data; until then, the channel and its
- * memory count towards the limits. */
+/* Deliver buffered data to c->layer, the channel's consumer, and complete a pending close. Never
+ * call this function from inside a call by that layer. The peer's CLOSE is answered only after the
+ * layer has received all data; until then, the channel and its memory count towards the limits. */
 static void advance_state(struct ssh_channel *c)
 {
     if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_received)
@@ -170,7 +170,8 @@ struct ssh_channel *ssh_channel_open(struct ssh_session *s, const struct ssh_ope
     if (open->kind != SSH_CHANNEL_SESSION)
         ssh_wr_address(&where, &open->addr);
     if (open->kind != SSH_CHANNEL_SESSION && !open->addr.is_path) {
-        /* Go's SSH library rejects an originator that is not an IP address with a nonzero port. */
+        /* Go's SSH library requires the originator to be an IP address with a nonzero port, so send
+         * a placeholder if it is unknown. */
         static const struct address unknown = {"127.0.0.1", UINT16_MAX};
         ssh_wr_address(&where, open->origin.port > 0 ? &open->origin : &unknown);
     }
@@ -267,7 +268,8 @@ void ssh_channel_accept(struct ssh_channel *c, struct layer *layer)
 void ssh_channel_refuse(struct ssh_channel *c, enum ssh_refusal refusal, const char *text)
 {
     must(c->state == CHANNEL_OFFERED);
-    if (refusal == SSH_REFUSAL_LOST) /* not a protocol code; relayed from another session */
+    /* SSH_REFUSAL_LOST is internal: the session to the target has ended. SSH has no such code. */
+    if (refusal == SSH_REFUSAL_LOST)
         refusal = SSH_REFUSAL_CONNECT_FAILED;
     if (c->session)
         ssh_send(c->session, MSG_CHANNEL_OPEN_FAILURE, "uust", c->peer_number, (uint32_t)refusal,
@@ -283,7 +285,7 @@ void ssh_channel_abort(struct ssh_channel *c, const char *why)
         return;
     c->below.why = why;
     flow_close(c, RC_CLOSED);
-    c->why = RC_CLOSED; /* override a clean result that was already set */
+    c->why = RC_CLOSED; /* report an error even if a normal close was already under way */
 }
 
 static void on_drain_timeout(struct timer *t)
@@ -362,7 +364,8 @@ static enum rc take_while_open(struct ssh_channel *c, unsigned type, struct rd *
             c->output_state = OUTPUT_WAIT_DRAIN;
         return rd_done(r);
     case MSG_CHANNEL_CLOSE:
-        c->below.wake(&c->below); /* the layer's remaining data can no longer be sent */
+        /* wake the sender, so that it notices that its remaining data cannot be sent */
+        c->below.wake(&c->below);
         return rd_done(r);
     case MSG_CHANNEL_REQUEST:
         return take_request(c, r);

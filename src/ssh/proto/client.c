@@ -75,8 +75,9 @@ struct ssh_denial ssh_client_denial(struct ssh_session *s)
     return denial;
 }
 
-/* Choose the signature algorithm for a key, preferring one in server-sig-algs. A key is offered
- * even if none is listed, because servers do not announce every algorithm that they accept. */
+/* Choose the signature algorithm for a key, preferring one in server-sig-algs. If that list has
+ * none for this key, return one anyway, because servers do not announce every algorithm that they
+ * accept. */
 static const char *algorithm_for(const struct ssh_client *c, struct slice blob)
 {
     AUTO(mem_free_at) char *allowed = ssh_algorithms_select(SSH_FOR_USERS, c->algorithms);

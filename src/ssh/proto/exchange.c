@@ -20,8 +20,8 @@
 #define STRICT_SERVER "kex-strict-s-v00@openssh.com"
 #define EXT_INFO      "ext-info-c" /* RFC 8308 2.1 */
 /* Hard limit on the bytes sent under one key, even if RekeyLimit is higher or the peer does not
- * rekey. It keeps the count below 2^32 packets, because sequence numbers serve as nonces (RFC 4344
- * section 3.1). */
+ * rekey. It ensures that a key encrypts fewer than 2^32 packets, because the 32-bit sequence
+ * numbers serve as nonces (RFC 4344 section 3.1). */
 #define KEY_BYTES_MAX (32ull << 30)
 
 /* Indexes of the name lists in a KEXINIT. From CIPHER on, each list occurs twice: client to server,
@@ -160,8 +160,9 @@ void exchange_if_due(struct ssh_session *s)
     if (used >= KEY_BYTES_MAX)
         ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE,
                  "the session keys reached their usage limit, and rekeying did not complete");
-    /* Do not rekey again until the previous NEWKEYS has been sent, which also lets the channels
-     * send. Otherwise, with a small RekeyLimit, the peer's traffic could block our data forever. */
+    /* Do not rekey again until the previous NEWKEYS has been sent; the channels get a chance to
+     * send data at the same time. Otherwise, with a small RekeyLimit, the peer's traffic could
+     * trigger one exchange after another and block our data forever. */
     if (s->phase == PHASE_READY && !s->exchange && s->sealed.n == 0)
         begin(s);
 }

@@ -1,4 +1,6 @@
-/* Data transfer and window-based flow control on open channels (RFC 4254 5.2).
+/* Data transfer and window-based flow control on open channels (RFC 4254 5.2). "The layer" is
+ * c->layer, which consumes the channel's data and produces the data to send. `backlog` is received
+ * data that the layer has not consumed yet.
  *
  * Invariant: local_window + backlog <= local_window_max. The difference is data that the layer has
  * consumed, but for which no window adjustment has been sent yet. */
@@ -6,7 +8,8 @@
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
 
-/* backlog bytes per feed call, so that the layer can pause in between */
+/* Buffered data is passed to the layer in pieces of at most this size, so that the layer can pause
+ * between them. */
 #define FEED_MAX (64u << 10)
 
 /* ---- Functions that the layer calls (struct layer_below) ---- */
@@ -36,7 +39,7 @@ static void below_pause(struct layer_below *b, bool paused)
 static void below_end(struct layer_below *b)
 {
     struct ssh_channel *c = channel_of(b);
-    if (c->input_state != INPUT_OPEN) /* a layer may call this in every emit */
+    if (c->input_state != INPUT_OPEN) /* repeated calls are allowed, and do nothing */
         return;
     below_wake(b);
     c->input_state = INPUT_WAIT_DRAIN;
@@ -89,8 +92,8 @@ void flow_close(struct ssh_channel *c, enum rc why)
 /* ---- Receiving ---- */
 
 /* Grow the receive window by up to three times the consumed bytes (`passed`), so that it quadruples
- * per round trip. A channel gets at most half of the session's growth budget that the other
- * channels have left. Returns the increase. */
+ * per round trip. All channels of a session share a limit on total growth. One channel gets at most
+ * half of what the other channels leave. Returns the increase. */
 static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
@@ -185,9 +188,9 @@ bool flow_feed(struct ssh_channel *c, bool all)
 
 /* ---- Sending ---- */
 
-/* Append at most `room` bytes from the layer directly to the packet buffer; any excess is kept in
- * c->unsent. The layer is called even if room is 0, because EOF needs no window and is detected by
- * the layer emitting nothing. */
+/* Append to `out` at most `room` bytes of the channel's outgoing data; any excess is kept in
+ * c->unsent. Ask c->layer for data even if `room` is 0. That is how EOF is detected, and EOF can be
+ * sent without window space. */
 static size_t pull(struct ssh_channel *c, struct buf *out, size_t room)
 {
     size_t at = out->n;
@@ -241,9 +244,9 @@ static void take_turn(struct ssh_channel *c, struct buf *out)
         flow_close(c, RC_END);
 }
 
-/* Drain and discard the layer's output after the peer has closed. Some layers, such as an echo
- * service, stop reading until their output is consumed, and the channel stays open until the layer
- * has read everything. */
+/* After the peer has closed the channel, read and discard what c->layer still wants to send. The
+ * channel stays open until the layer has read all received data, and some layers, such as an echo
+ * service, stop reading until their output is consumed. */
 static void discard(struct ssh_channel *c, struct buf *out)
 {
     size_t n = pull(c, out, SSH_DATA_MAX);
@@ -254,7 +257,9 @@ static void discard(struct ssh_channel *c, struct buf *out)
 
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
 {
-    struct list idle; /* channels that woke themselves but sent nothing; retried in the next call */
+    /* Channels that sent nothing but asked for another turn. They wait for the next call, so that
+     * this loop ends. */
+    struct list idle;
     list_init(&idle);
     while (s->phase == PHASE_READY && !s->muted && out->n < until && !list_empty(&s->sending)) {
         struct ssh_channel *c = CONTAINER_OF(s->sending.next, struct ssh_channel, in_sending);

@@ -75,8 +75,8 @@ static void search_fini(struct search *s)
     buf_fini(&s->key);
 }
 
-/* Read all remaining strings, and return true if one equals `wanted`. If len is not 0, a string of
- * another length fails the reader. */
+/* Read all remaining strings, and return true if one equals `wanted`. If `len` is not 0, every
+ * string must have that length; otherwise r->failed is set. */
 static bool has_string(struct rd *r, struct slice wanted, size_t len)
 {
     bool found = false;
@@ -208,8 +208,8 @@ static enum rc search_krl(struct search *s, struct slice file, struct err *err)
                    offset);
 }
 
-/* Compare the key on one line of a text file with the search's keys. Return false if the line has
- * no valid key. */
+/* Parse one line of a plain-text RevokedKeys file, and set s->found if it revokes the key that we
+ * look for, or that key's CA. Return false if the line has no valid key. */
 static bool search_line(struct search *s, struct slice line)
 {
     AUTO(buf_fini) struct buf blob = {0};

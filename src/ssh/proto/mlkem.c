@@ -7,14 +7,15 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 
-#define N         256u
-#define Q         3329u
-#define K         3u
-#define D_U       10u
-#define D_V       4u
-#define BYTES(d)  ((size_t)32 * (d)) /* size of a polynomial with d bits per coefficient */
-#define XOF_BYTES 840u /* 280 SampleNTT iterations; too few with probability 2^-261 (appendix B)   \
-                        */
+#define N        256u
+#define Q        3329u
+#define K        3u
+#define D_U      10u
+#define D_V      4u
+#define BYTES(d) ((size_t)32 * (d)) /* size of a polynomial with d bits per coefficient */
+/* Enough SHAKE128 output for 280 iterations of SampleNTT. The probability of needing more is 2^-261
+ * (FIPS 203, appendix B). */
+#define XOF_BYTES 840u
 
 struct poly {
     uint16_t c[N];
@@ -231,7 +232,7 @@ void mlkem_generate(const uint8_t d[MLKEM_SEED], const uint8_t z[MLKEM_SEED], st
     } x;
     hash(EVP_sha3_512(), seed_of(d), slice_of(&(uint8_t){K}, 1), x.rho_sigma, sizeof(x.rho_sigma));
     sample_vector(x.rho_sigma + MLKEM_SEED, 0, x.s);
-    sample_vector(x.rho_sigma + MLKEM_SEED, K, x.t); /* t = A*s + e starts as the error e */
+    sample_vector(x.rho_sigma + MLKEM_SEED, K, x.t); /* t = A*s + e: initialize t with e */
     for (size_t i = 0; i < K; i++) {
         for (size_t j = 0; j < K; j++) {
             sample_matrix(x.rho_sigma, i, j, &x.a);

@@ -2,28 +2,34 @@
  *
  * Before OpenSSH 10.1, sshd sets TCP_NODELAY only when it starts a command. On a connection that
  * only forwards, its kernel therefore holds small messages until the previous small segment is
- * acknowledged, or until they fill a segment. This has two effects:
+ * acknowledged, or until they fill a segment. This causes two problems.
  *
- * - Our kernel delays the acknowledgement for 40 ms unless we send something. That stalls the
- * second part of a response, and a response that follows the reply to a checkpoint. So we
- * acknowledge early.
- * - Window adjustments wait for a whole round trip, which halves the rate of an upload over a long
- * distance. So a channel without a window sends probes, whose replies fill the segment. First it
- * sends a few ignored messages, which carry the acknowledgements of a TCP proxy near sshd. */
+ * First, our kernel delays its TCP acknowledgement for 40 ms unless we send something. That stalls
+ * the second part of a response, and any response that follows a keepalive reply. So we acknowledge
+ * early.
+ *
+ * Second, sshd's window adjustments are held for a whole round trip, which halves the rate of an
+ * upload over a long distance. So when a channel has used up its window, we send a burst of
+ * keepalive requests. Their replies fill sshd's segment, which is then sent at once. Before the
+ * burst we send a few SSH_MSG_IGNORE messages: if a TCP proxy runs near sshd, its acknowledgements
+ * reach sshd together with them. */
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
-/* Delay before acknowledging channel data. The application often sends its next request within this
- * time, which carries the acknowledgement. An extra packet for each response would slow such
- * traffic down. */
+/* Delay before we acknowledge channel data at the TCP level. The application often sends its next
+ * request within this time, and the acknowledgement then travels with that request. An extra packet
+ * for each response would slow such traffic down. */
 #define DATA_ACK_NS (1ull * NS_PER_MS)
 
 #define FILL_RTT_NS_MIN (10ull * NS_PER_MS)
 #define FILL_TICK_NS    (1ull * NS_PER_MS)
-#define FILL_TICKS      4u /* ticks to wait for sshd to forward the last data */
-/* enough replies (at least 28 bytes each) to fill a 1,460-byte segment */
+/* Wait this many ticks before the burst of keepalive requests, so that sshd can forward our last
+ * data. */
+#define FILL_TICKS 4u
+/* Number of keepalive requests in a burst. Their replies, of at least 28 bytes each, fill a
+ * 1,460-byte TCP segment. */
 #define FILL_PROBES  53u
-#define FILL_SPACING (1u << 20) /* minimum data bytes between fills; limits overhead to 0.3% */
+#define FILL_SPACING (1u << 20) /* minimum data bytes between bursts; limits overhead to 0.3% */
 
 static void acknowledge(struct ssh_session *s)
 {
@@ -86,8 +92,9 @@ void nagle_received(struct ssh_session *s)
         env_after(s->env, &n->ack_timer, DATA_ACK_NS);
 }
 
-/* Return true if the peer is an OpenSSH server before 10.1. Only these get filler probes, because
- * other servers may not accept many probes at once (see SSH_CHECKPOINTS_FEW). */
+/* Return true if the peer is an OpenSSH server before 10.1. Only such servers get bursts of
+ * keepalive requests, because others may not accept many requests at once (see
+ * SSH_CHECKPOINTS_FEW). */
 static bool is_sshd_with_nagle(const struct ssh_session *s)
 {
     return s->role && !s->role->is_server &&

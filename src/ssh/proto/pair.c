@@ -11,10 +11,10 @@
 #include <openssl/param_build.h>
 
 #define ED25519_LEN ((size_t)32)
-#define NUMBER_MAX  (PKI_RSA_BITS_MAX / 8 + 1) /* bytes */
+#define NUMBER_MAX  (PKI_RSA_BITS_MAX / 8 + 1) /* maximum size of an mpint, in bytes */
 
-/* The components of an RSA private key. The SSH format contains N to Q in this order; DP and DQ are
- * computed. */
+/* The components of an RSA private key. SSH stores the first six, in this order; DP and DQ are
+ * computed from them. */
 enum { N, E, D, Q_INVERSE, P, Q, DP, DQ, RSA_NUMBERS };
 static const char *const rsa_names[RSA_NUMBERS] = {
     OSSL_PKEY_PARAM_RSA_N,         OSSL_PKEY_PARAM_RSA_E,

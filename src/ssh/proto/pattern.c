@@ -177,9 +177,10 @@ bool ssh_networks_contain(struct slice list, const char *address)
     return found;
 }
 
-/* Return true if the pattern is apparently meant as an address or network. OpenSSH accepts 127.1,
- * 127.000.000.001 and 0x7f.0.0.1 as addresses; if moat treated them as text patterns, they would
- * never match, and would exclude no client. */
+/* Return true if the pattern is apparently meant as an address or network, so that an unusual
+ * spelling can be rejected. OpenSSH accepts 127.1, 127.000.000.001 and 0x7f.0.0.1 as addresses. If
+ * moat treated them as text patterns, they would never match, so a deny rule would have no
+ * effect. */
 static bool looks_like_network(struct slice pattern)
 {
     char text[64]; /* OpenSSH's limit for an address */

@@ -16,8 +16,8 @@
 #define COLUMNS     70
 #define PLAIN_BLOCK 8
 
-/* Ciphers for encrypted private keys. AEAD tags are not verified: only the private key is used from
- * the plaintext, and it is checked against the file's public key. */
+/* Ciphers for encrypted private keys. AEAD tags are not verified. That is safe because only the
+ * private key is taken from the plaintext, and it is checked against the file's public key. */
 static const struct cipher {
     const char *name;
     const EVP_CIPHER *(*evp)(void);
@@ -96,7 +96,8 @@ static enum rc envelope_read(struct slice text, struct envelope *e, struct err *
 
 static void decipher(const struct cipher *by, const uint8_t *key, struct slice in, struct buf *out)
 {
-    static const uint8_t second_block[16] = {1}; /* ChaCha20 block 0 is for the Poly1305 key */
+    /* IV that starts ChaCha20 at block 1, because block 0 is reserved for the Poly1305 key */
+    static const uint8_t second_block[16] = {1};
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int n = 0;
     buf_reserve(out, in.n + EVP_MAX_BLOCK_LENGTH);

@@ -1,4 +1,5 @@
-/* Encodes and decodes the bodies of the hub's requests about a key's own rights. */
+/* Encodes and decodes the requests with which a client asks the hub which forwards its key is
+ * allowed, and the hub's answers. */
 #include "ssh/proto/rights.h"
 
 #include "ssh/proto/wire.h"
@@ -18,7 +19,7 @@ struct ssh_forward ssh_forward_read(struct rd *r)
     struct ssh_forward f = {.listens = rd_u8(r)};
     bool is_path = rd_u8(r);
     f.addr = ssh_rd_address(r, is_path);
-    /* read as a path, which allows any printable text */
+    /* Read the account name with the parser for socket paths, which allows any printable text. */
     struct address account = ssh_rd_address(r, true);
     memcpy(f.account, account.name, sizeof(f.account));
     return f;

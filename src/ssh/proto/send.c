@@ -33,8 +33,8 @@ void ssh_pack(struct buf *out, const char *form, ...)
 }
 
 /* Key exchange messages are encrypted immediately, with the current keys. All other messages are
- * queued as plaintext, so they can be sent at any time: during a key exchange, or while another
- * packet is being built. */
+ * queued as plaintext and encrypted later. Callers may therefore send those at any time, even
+ * during a key exchange or while another packet is being built. */
 void ssh_send(struct ssh_session *s, enum ssh_message type, const char *form, ...)
 {
     bool at_once = type >= MSG_EXT_INFO && type <= MSG_KEX_REPLY;

@@ -17,8 +17,9 @@
 struct ssh_server {
     struct ssh_session session;
     const struct ssh_server_ops *ops;
-    char *user;       /* NULL before the first authentication request */
-    struct buf first; /* the first request, saved during the `user` callback */
+    char *user; /* NULL before the first authentication request */
+    /* the first authentication request, kept while the application looks up the user */
+    struct buf first;
     unsigned tries_left;
     bool has_tried;
     uint64_t messages_left;

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 
 #define BARE_VERSION "SSH-bare-1"
-/* data messages of at least this size are not charged to the time budget */
+/* Sessions have a budget of CPU time for processing messages (share.h). Data messages of at least
+ * this size do not count towards it. */
 #define BULK_MIN     1024u
 #define PREAMBLE_MAX (64u << 10) /* bytes that a server may send before its version */
 
@@ -136,7 +137,8 @@ static enum rc dispatch(struct ssh_session *s, struct slice payload)
         return RC_OK;
     if (type == MSG_DEBUG)
         return take_debug(s, &r);
-    /* higher types are errors before the login (RFC 4252 6) */
+    /* Unknown types below 80 get UNIMPLEMENTED. Types from 80 up are errors before the login (RFC
+     * 4252 section 6). */
     if (type < MSG_GLOBAL_REQUEST && !is_known(type))
         return take_unknown(s);
     if (s->phase == PHASE_KEYS)
@@ -198,7 +200,8 @@ static void handle_input(struct ssh_session *s, struct slice in)
 
 static void report_closed(struct ssh_session *s)
 {
-    /* callbacks may start new channels or requests */
+    /* Repeat, because the callbacks that report the end may open new channels or send new
+     * requests. */
     while (s->facts.channels > 0 || !list_empty(&s->asked)) {
         channels_end(s);
         requests_end(s);

@@ -3,7 +3,7 @@
 #include "ssh/proto/inner.h"
 
 #define SLICE_NS (SSH_SLICE_US * 1000ull)
-#define REST_NS  NS_PER_MS /* a new time slice begins after this much idle time */
+#define REST_NS  NS_PER_MS /* after this much idle time, the sessions get a fresh time slice */
 
 static void await_slice(struct ssh_share *share)
 {
@@ -30,7 +30,8 @@ static void on_next_slice(struct timer *t)
         struct ssh_session *s = CONTAINER_OF(queue->next, struct ssh_session, in_share);
         list_remove(&s->in_share);
         share->serving = s;
-        s->soon.fire(&s->soon); /* resume the session now, while `serving` points to it */
+        /* resume the session now; share_allows lets it run because it is `serving` */
+        s->soon.fire(&s->soon);
     }
     share->serving = NULL;
     if (has_waiting(share))
