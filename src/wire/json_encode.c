@@ -52,7 +52,8 @@ static const struct wire_field *field_by_number(const struct wire_message *m, ui
     return NULL;
 }
 
-/* Write what precedes a value: a comma, the name, a list's bracket. */
+/* Write the JSON that precedes a value, as needed: the ']' of the previous list, a comma, the
+ * field's name, and the '[' of a new list. */
 static void begin_value(struct json_encoder *e, const struct wire_field *f, struct buf *out)
 {
     if (e->list == f->number) {

@@ -31,7 +31,7 @@ void wire_json_name(const struct wire_field *f, char out[WIRE_NAME_MAX])
     out[n] = 0;
 }
 
-/* Access to a field's storage in a C struct. */
+/* Return the size in bytes of one value of this field, as stored in the message's C struct. */
 
 static size_t value_size(const struct wire_field *f)
 {
@@ -122,8 +122,9 @@ static size_t packed_count(const struct scan_field *in)
     return n;
 }
 
-/* Count the elements of each repeated field, and allocate arrays of exactly that size. Elements
- * from an earlier occurrence of this sub-message are kept at the front. */
+/* Count the elements of each repeated field, and allocate arrays of exactly that size. Protobuf
+ * merges a sub-message that occurs twice, so an array may already have elements; they stay at the
+ * front. */
 static enum rc reserve_repeated(struct decoder *d, const struct wire_message *m, struct slice in,
                                 uint8_t *out)
 {
@@ -212,8 +213,8 @@ static enum rc decode_message(struct decoder *d, const struct wire_field *f, str
     return decode(d, f->message, in, depth_left, sub);
 }
 
-/* Decode `in` into *out. depth_left is the number of messages that may still be nested, including
- * this one; the caller has checked that it is not 0. */
+/* Decode `in` into *out. depth_left is how many levels of nesting are still allowed, including this
+ * message. It must not be 0. */
 static enum rc decode(struct decoder *d, const struct wire_message *m, struct slice in,
                       unsigned depth_left, uint8_t *out)
 {
@@ -369,7 +370,8 @@ static uint8_t *field_before(uint8_t *end, const struct wire_field *f, struct va
     for (size_t i = v.n; i-- > 0;) {
         const uint8_t *value_end = p;
         if (f->kind == WIRE_MESSAGE) {
-            if (v.at) /* as in Go, a set but NULL oneof member is an empty message */
+            /* A oneof member that is selected but NULL is encoded as an empty message, as in Go. */
+            if (v.at)
                 p = message_before(p, f->message, v.at + i * f->message->size);
             p = head_before(p, value_end, f->number);
         } else if (is_scalar(f)) {

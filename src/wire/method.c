@@ -4,7 +4,8 @@
 
 #define METHOD(name, path, message, ...)                                                           \
     METHOD_OF(name, path, message##_request, message##_response, __VA_ARGS__)
-/* The cost is the first of the variable arguments, because C17 requires at least one. */
+/* The variable arguments start with the value of .cost. It is not a named parameter, because C17
+ * requires at least one variable argument. */
 #define METHOD_OF(name, path, request, response, guard_, call_, namespace_, ...)                   \
     [METHOD_##name] = {"/" path,           &wire_##request, &wire_##response,                      \
                        .guard = guard_,    .call = call_,   .namespace_rule = namespace_,          \
