@@ -39,7 +39,7 @@ static enum rc read_passphrase(struct init *c)
 {
     const char *dir = c->n.plan.ca_dir;
     bool given = c->opt->has_passphrase;
-    bool exists = authority_exists(dir) && !c->new_ca.sets_ca_aside;
+    bool exists = authority_exists(dir) && !c->ca_decision.sets_ca_aside;
     bool needed = exists && authority_needs_passphrase(dir);
     if (c->cluster)
         return RC_OK;
@@ -113,7 +113,7 @@ static enum rc decide_new_ca(struct init *c)
     struct setup *s = &c->s;
     struct node *n = &c->n;
     const char *dir = n->plan.ca_dir;
-    c->new_ca =
+    c->ca_decision =
         dir_decide_new_ca(&(struct new_ca_facts){.has_ca = authority_exists(dir),
                                                  .has_left = leave_marker_exists(n),
                                                  .is_retired = leave_marker_names_ca(n, dir),
@@ -122,9 +122,9 @@ static enum rc decide_new_ca(struct init *c)
                                                  .keeps_ca = c->cluster,
                                                  .is_of_backup = !c->replaces_ca,
                                                  .names_recovery_key = c->opt->recovery_key});
-    if (c->new_ca.refusal == NEW_CA_ACCEPTED)
+    if (c->ca_decision.refusal == NEW_CA_ACCEPTED)
         return RC_OK;
-    if (c->new_ca.refusal == NEW_CA_CONTAINER_HAS_LEFT)
+    if (c->ca_decision.refusal == NEW_CA_CONTAINER_HAS_LEFT)
         return err_set(&s->err, RC_EXISTS,
                        "the member in %s has left its cluster: remove this container, or give it "
                        "an empty volume for a new cluster",
@@ -177,8 +177,9 @@ static enum rc begin_new_cluster(struct init *c)
     struct node *n = &c->n;
     const char *ca_dir = n->plan.ca_dir;
     const char *created = path_first_missing_dir(n, ca_dir);
-    const struct takeover t = {c->decision, .retired_ca = c->new_ca.sets_ca_aside ? ca_dir : NULL,
-                               .sets_recovery_key_aside = c->new_ca.sets_recovery_key_aside};
+    const struct takeover t = {c->decision,
+                               .retired_ca = c->ca_decision.sets_ca_aside ? ca_dir : NULL,
+                               .sets_recovery_key_aside = c->ca_decision.sets_recovery_key_aside};
     enum rc rc = t.retired_ca ? RC_OK : ca_home_make(n); /* finds an unwritable --ca-dir in time */
     if (rc == RC_OK && n->plan.adopt)                    /* the service's account opens the data */
         rc = preflight_install(n);

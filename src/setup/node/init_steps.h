@@ -17,7 +17,7 @@ struct init { /* {0} apart from opt and s is empty */
     struct attendant *attendant;
     const char *cluster; /* set by a restore that keeps a CA, which it has checked and unlocked */
     bool replaces_ca;    /* that CA takes the place of a retired CA of another cluster */
-    struct new_ca_decision new_ca;
+    struct new_ca_decision ca_decision;
 };
 
 /* Each takes a struct init. The table in init.c shows their order. */

@@ -136,8 +136,7 @@ static enum rc report_objection(struct leaving *c, enum leave_objection objectio
             setup_text(s, "this machine does not have its address %s, and may be a copy",
                        c->n.plan.address),
             "If this machine is a copy, start the original, and repeat this command. Leaving "
-            "anyway "
-            "removes the member from the cluster.");
+            "anyway removes the member from the cluster.");
     case LEAVE_OTHER_MEMBER:
         return advise_force(
             c, "the cluster's member of that name has another ID and peer URL",
