@@ -9,6 +9,7 @@ job()
 {
     create a b c d e
     check "the package installs on five machines" install_all
+    check "a refused moat init leaves a service that waits for its restart" refused_while_restarting
     check "moat init, and moat join twice, give three healthy voters" three_commands
     check "moat ctl needs no flags on any member, and a client without a certificate is refused" ctl_everywhere
     check "Debian's etcdctl works with the files that join wrote" real_etcdctl
@@ -50,6 +51,17 @@ enrol()
     on a sh -fc "moat invite --no-wait $2" >"$work/invitation"
     shift 2
     token "$work/invitation" 1 | on "$target" timeout 120 moat join - "$@"
+}
+
+refused_while_restarting()
+{
+    dropin=/run/systemd/system/moat.service.d/fail.conf
+    printf '[Service]\nExecStartPre=false\nRestart=always\nRestartSec=1h\n' | on e install -Dm 644 /dev/stdin $dropin
+    on e systemctl daemon-reload
+    not on e systemctl restart moat
+    says "needs --ssh-url" on e moat init --ssh-id key
+    [ "$(on e systemctl is-active moat)" = activating ]
+    on e sh -c "rm $dropin && systemctl daemon-reload && systemctl restart moat"
 }
 
 three_commands()

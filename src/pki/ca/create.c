@@ -182,11 +182,10 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
 
 /* ---- Setting up the CA directory ---- */
 
-/* Accept only a directory that is missing, is empty or is already a CA directory. Another process
- * may be creating the CA at the same time, and its first file is `record`. So list the directory
- * first and test for `record` afterwards; that process's files are then not mistaken for unrelated
- * ones. */
-static enum rc check_directory(const char *dir, struct err *err)
+/* Another process may be creating the CA at the same time, and its first file is `record`. So list
+ * the directory first and test for `record` afterwards; that process's files are then not mistaken
+ * for unrelated ones. */
+enum rc ca_check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
     AUTO(dir_names_fini) struct dir_names names = dir_names_read(dir);
@@ -385,7 +384,7 @@ enum rc ca_create(struct ca_dir *a, const char *dir, int64_t now_s,
                        "there is no CA in %s: --trust-issuers needs --ca, or the directory of an "
                        "imported CA in --dir",
                        dir);
-    enum rc rc = check_directory(dir, err);
+    enum rc rc = ca_check_directory(dir, err);
     if (rc == RC_OK)
         rc = opt->cert ? adopt(opt, now_s, &f, err) : check_permitted(opt->permitted, err);
     if (rc == RC_OK)

@@ -26,6 +26,10 @@ struct create_options {
     const char *passphrase;
 };
 
+/* Accept a directory that is missing, is empty or is already a CA directory. Returns RC_EXISTS if
+ * it contains unrelated files. ca_create includes this check. */
+MUST_USE enum rc ca_check_directory(const char *dir, struct err *err);
+
 /* Create the directory with two CAs: the one that opt describes, and one for members. If the
  * directory already has the requested CA, open it and set *made to false. Call ca_close afterwards,
  * even on failure.

@@ -66,13 +66,27 @@ static enum rc create(const char *path, struct recovery_key *out, struct err *er
     return atomic_file_write(path, buf_slice(&text), ATOMIC_FILE_SECRET, err);
 }
 
+static bool names_missing_file(const char *path)
+{
+    struct stat st;
+    return strcmp(path, "-") != 0 && !strcasestr(path, AGE_IDENTITY_PREFIX) &&
+           lstat(path, &st) != 0 && errno == ENOENT;
+}
+
 enum rc recovery_key_ensure(const char *path, struct recovery_key *out, bool *created,
                             struct err *err)
 {
-    struct stat st;
-    *created = strcmp(path, "-") != 0 && !strcasestr(path, AGE_IDENTITY_PREFIX) &&
-               lstat(path, &st) != 0 && errno == ENOENT;
+    *created = names_missing_file(path);
     return *created ? create(path, out, err) : recovery_key_read(path, out, err);
+}
+
+enum rc recovery_key_try(const char *path, struct recovery_key *out, struct err *err)
+{
+    AUTO(atomic_file_set_fini) struct atomic_file_set trial = {0};
+    if (!names_missing_file(path))
+        return recovery_key_read(path, out, err);
+    *out = (struct recovery_key){0};
+    return atomic_file_set_add(&trial, path, SLICE_LIT("\n"), ATOMIC_FILE_SECRET, err);
 }
 
 void recovery_key_fini(struct recovery_key *key)

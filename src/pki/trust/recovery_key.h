@@ -22,6 +22,9 @@ MUST_USE enum rc recovery_key_read(const char *path, struct recovery_key *out, s
 /* Like recovery_key_read, but create the file with a new key if it does not exist. */
 MUST_USE enum rc recovery_key_ensure(const char *path, struct recovery_key *out, bool *created,
                                      struct err *err);
+/* Like recovery_key_ensure, but only check that a missing file can be created. out->path is NULL in
+ * that case. */
+MUST_USE enum rc recovery_key_try(const char *path, struct recovery_key *out, struct err *err);
 void recovery_key_fini(struct recovery_key *key); /* wipes the key */
 
 #endif

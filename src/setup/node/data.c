@@ -106,8 +106,7 @@ static void examine_as_owner(void *arg, struct buf *out)
     buf_append_slice(out, slice_of(&r, sizeof(r)));
 }
 
-enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_state *out,
-                              struct err *err)
+static struct account find_owner(const char *data)
 {
     static const char *const below[] = {".", "moat", "member", "moat/."};
     struct account owner = {0};
@@ -115,6 +114,13 @@ enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", data, below[i]);
         owner = account_owning(path);
     }
+    return owner;
+}
+
+enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_state *out,
+                              struct err *err)
+{
+    const struct account owner = find_owner(data);
     if (owner.uid == 0)
         return examine_dir(data, wal, out, err);
     AUTO(buf_fini) struct buf answer = {0};
@@ -130,8 +136,9 @@ enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_
     return RC_OK;
 }
 
-struct inspect_summary node_data_summarize(struct node *n)
+static void summarize(void *arg, struct buf *out)
 {
+    const struct node *n = arg;
     struct log quiet = {.level = LOG_FATAL};
     struct io_loop *loop = NULL;
     struct datadir dir = {0};
@@ -142,6 +149,20 @@ struct inspect_summary node_data_summarize(struct node *n)
         io_loop_free(loop);
     }
     datadir_fini(&dir);
+    buf_append_slice(out, slice_of(&summary, sizeof(summary)));
+}
+
+struct inspect_summary node_data_summarize(struct node *n)
+{
+    const struct account owner = find_owner(n->places.data);
+    AUTO(buf_fini) struct buf answer = {0};
+    struct inspect_summary summary = {0};
+    if (owner.uid == 0)
+        summarize(n, &answer);
+    else if (!account_call(&owner, summarize, n, &answer))
+        return summary;
+    if (answer.n == sizeof(summary))
+        memcpy(&summary, answer.p, sizeof(summary));
     return summary;
 }
 

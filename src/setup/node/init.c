@@ -5,6 +5,7 @@
 #include "core/os/disk.h"
 #include "core/os/process.h"
 #include "core/os/random.h"
+#include "pki/ca/create.h"
 #include "setup/authority/authority.h"
 #include "setup/authority/issuers.h"
 #include "setup/node/ca_home.h"
@@ -136,6 +137,17 @@ static enum rc decide_new_ca(struct init *c)
     return err_set(&s->err, RC_EXISTS, "%s already holds the CA of a cluster", dir);
 }
 
+static enum rc refuse_shared_ca_dir(struct init *c)
+{
+    struct setup *s = &c->s;
+    const char *dir = c->n.plan.ca_dir;
+    setup_forget(s);
+    setup_advise(s, "Give the CA its own directory:");
+    setup_advise(s, "  %s", setup_command(s, "ca-dir", setup_text(s, "%s/moat-ca", dir)));
+    return err_set(&s->err, RC_EXISTS, "cannot create the CA in %s, which contains other files",
+                   dir);
+}
+
 /* Leaves the new plan in the node, but does not store it. */
 static enum rc check_new_cluster(struct init *c)
 {
@@ -172,6 +184,17 @@ static enum rc check_new_cluster(struct init *c)
     return rc == RC_OK && n->plan.adopt ? first_store_check_adoption(n) : rc;
 }
 
+/* Check the CA's directory and the recovery key, which init_create_certificates will use. */
+static enum rc check_ca_files(struct init *c)
+{
+    struct node *n = &c->n;
+    if (c->cluster) /* the restore has checked both */
+        return RC_OK;
+    if (!c->ca_decision.sets_ca_aside && ca_check_directory(n->plan.ca_dir, NULL) == RC_EXISTS)
+        return refuse_shared_ca_dir(c);
+    return init_key_try(n, c->opt->recovery_key, &c->ca_decision);
+}
+
 static enum rc begin_new_cluster(struct init *c)
 {
     struct node *n = &c->n;
@@ -181,7 +204,9 @@ static enum rc begin_new_cluster(struct init *c)
                                .retired_ca = c->ca_decision.sets_ca_aside ? ca_dir : NULL,
                                .sets_recovery_key_aside = c->ca_decision.sets_recovery_key_aside};
     enum rc rc = t.retired_ca ? RC_OK : ca_home_make(n); /* finds an unwritable --ca-dir in time */
-    if (rc == RC_OK && n->plan.adopt)                    /* the service's account opens the data */
+    if (rc == RC_OK)
+        rc = check_ca_files(c);
+    if (rc == RC_OK && n->plan.adopt) /* the service's account opens the data */
         rc = preflight_install(n);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
@@ -204,7 +229,8 @@ static enum rc check_same_cluster(struct init *c)
     const char *ca_dir = c->opt->ca_dir;
     if (*ca_dir) { /* the operator may have moved the CA */
         AUTO(mem_free_at) char *path = places_absolute(ca_dir);
-        p->ca_dir = authority_exists(path) ? setup_text(s, "%s", path) : p->ca_dir;
+        bool is_own = *p->cluster ? authority_is_of(path, p->cluster) : authority_exists(path);
+        p->ca_dir = is_own ? setup_text(s, "%s", path) : p->ca_dir;
     }
     if (c->opt->names.n > 0 && authority_exists(p->ca_dir) &&
         issuers_require_names(p->ca_dir, c->opt->names, &s->err) != RC_OK)
@@ -271,13 +297,8 @@ enum rc init_create_certificates(void *arg)
                                         .issuer_key = n->issuer_key,
                                         .client_key = n->client_key},
             &first, &s->err);
-    if (rc == RC_EXISTS && !authority_exists(n->plan.ca_dir)) {
-        const char *dir = n->plan.ca_dir;
-        setup_forget(s);
-        setup_advise(s, "Give the CA its own directory:");
-        setup_advise(s, "  %s", setup_command(s, "ca-dir", setup_text(s, "%s/moat-ca", dir)));
-        return err_set(&s->err, rc, "cannot create the CA in %s, which contains other files", dir);
-    }
+    if (rc == RC_EXISTS && !authority_exists(n->plan.ca_dir))
+        return refuse_shared_ca_dir(c);
     if (rc != RC_OK)
         return rc;
     n->plan.cluster = setup_text(s, "%s", first.cluster);
@@ -526,6 +547,7 @@ int init_run(struct init *c, const struct operation *op)
     c->s.result.is_init = true;
     child_catch_signals();
     enum rc rc = run(c, op);
+    init_key_forget(&c->n);
     attendant_free(c->attendant);
     secret_buf_fini(&c->passphrase);
     return node_server_end(&c->n, &c->s, rc);

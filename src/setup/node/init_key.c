@@ -4,6 +4,7 @@
 #include "core/base/secret.h"
 #include "pki/trust/bundle.h"
 
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,15 +43,55 @@ enum rc init_key_check(struct node *n, const char *given)
     return rc == RC_OK && pin.pem ? trust_check_key(&pin, &key, &s->err) : rc;
 }
 
+static bool has_signed(struct node *n)
+{
+    return access(setup_text(n->s, "%s/" TRUST_FILE, n->plan.ca_dir), F_OK) == 0;
+}
+
+/* The temporary server is a fork of this process, and must not inherit the key. */
+static struct recovery_key *allocate_uninherited_key(void)
+{
+    const size_t size = sizeof(struct recovery_key);
+    void *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (p == MAP_FAILED)
+        return NULL;
+    if (madvise(p, size, MADV_WIPEONFORK) == 0)
+        return p;
+    munmap(p, size);
+    return NULL;
+}
+
+enum rc init_key_try(struct node *n, const char *given, const struct new_ca_decision *ca)
+{
+    if (ca->sets_recovery_key_aside || (!ca->sets_ca_aside && has_signed(n)))
+        return RC_OK;
+    n->tried_key = allocate_uninherited_key();
+    return n->tried_key ? recovery_key_try(path_of(n, given), n->tried_key, &n->s->err) : RC_OK;
+}
+
+void init_key_forget(struct node *n)
+{
+    if (!n->tried_key)
+        return;
+    recovery_key_fini(n->tried_key);
+    munmap(n->tried_key, sizeof(*n->tried_key));
+    n->tried_key = NULL;
+}
+
 enum rc init_key_open(struct node *n, const char *given, struct recovery_key *out)
 {
     struct setup *s = n->s;
     const char *path = path_of(n, given);
     char secret[AGE_IDENTITY_TEXT_MAX];
-    bool created;
-    if (access(setup_text(s, "%s/" TRUST_FILE, n->plan.ca_dir), F_OK) == 0)
+    bool created = false;
+    enum rc rc = RC_OK;
+    if (has_signed(n))
         return RC_OK;
-    enum rc rc = recovery_key_ensure(path, out, &created, &s->err);
+    if (n->tried_key && n->tried_key->path)
+        *out = *n->tried_key;
+    else
+        rc = recovery_key_ensure(path, out, &created, &s->err);
+    init_key_forget(n);
     if (rc != RC_OK)
         return rc;
     /* Container and cloud-init logs are kept, so only a terminal gets the secret. */

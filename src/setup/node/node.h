@@ -26,6 +26,7 @@ struct node {
     const struct node_step *running;
     struct pki_key *issuer_key;
     struct pki_key *client_key;
+    struct recovery_key *tried_key; /* belongs to init_key.h */
     struct err renew_problems[2]; /* last reported, for the own and the default client directory */
 };
 

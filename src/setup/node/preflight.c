@@ -84,6 +84,13 @@ static enum rc refuse_unreadable(struct node *n, enum rc rc)
     return rc;
 }
 
+static enum rc refuse_to_overwrite(struct node *n)
+{
+    advise_move_data(n);
+    return err_set(&n->s->err, RC_EXISTS, "%s already contains data, which is not overwritten",
+                   n->places.data);
+}
+
 static enum rc refuse_data(struct node *n)
 {
     struct setup *s = n->s;
@@ -93,9 +100,7 @@ static enum rc refuse_data(struct node *n)
     } else {
         setup_advise(s, "A member that joins gets the cluster's data, and cannot add its own.");
     }
-    advise_move_data(n);
-    return err_set(&s->err, RC_EXISTS, "%s already contains data, which is not overwritten",
-                   n->places.data);
+    return refuse_to_overwrite(n);
 }
 
 /* The directory is deleted as a whole, but an operator may keep a backup in it. */
@@ -123,9 +128,12 @@ static bool package_has_keys(void)
 
 static enum rc stop_server(struct node *n)
 {
+    AUTO(buf_fini) struct buf state = {0};
     if (!service_is_unit(&n->server))
         return RC_OK;
-    n->stopped_server |= service_is_running(&n->server);
+    /* A unit is "activating" while its server opens its data, and between restarts. */
+    n->stopped_server |= systemd_capture(n->s, ARGV("is-active", n->server.unit), &state) ||
+                         slice_has_prefix(buf_slice(&state), SLICE_LIT("activating"));
     return service_stop(&n->server);
 }
 
@@ -339,7 +347,7 @@ enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d)
         return check_unwritten(n);
     /* In etcd's layout, moving DATA/moat away would leave the data in place. */
     const char *db = setup_text(n->s, "%s/member/snap/db", n->places.data);
-    return access(db, F_OK) == 0 ? refuse_data(n) : RC_OK;
+    return access(db, F_OK) == 0 ? refuse_to_overwrite(n) : RC_OK;
 }
 
 enum rc preflight_install(struct node *n)

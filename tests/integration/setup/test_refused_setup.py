@@ -177,3 +177,33 @@ def service(scratch):
             status, _, error = site.run("etcd-2", f"{command} --ssh-id key")
             check(status == 1 and "--ssh-id needs --ssh-url" in error, error)
             site.sh("etcd-2", "systemctl is-enabled moat && systemctl is-active moat")
+
+
+@test("init refuses a CA directory or a recovery key that it cannot use before it clears a failed join")
+def ca_files(scratch):
+    cluster = Local(scratch)
+    cluster.sh("mkdir -p d/pki d/data/moat full && touch d/pki/key.pem d/data/moat/db full/notes plain")
+    plan = {"step": "failed", "invitation": "0123abcd", "name": "d", "address": "127.0.0.1", "member_id": "1"}
+    enter_state(cluster, plan, True)
+    init = f"moat init --members 1 {PORTS}"
+    for flags, cause in (("--ca-dir full", "which contains other files"),
+                         ("--recovery-key full", "is a directory"),
+                         ("--recovery-key plain/key", "not a directory"),
+                         ("--recovery-key missing/key", "no such file or directory"),
+                         ("--recovery-key -", "cannot use - as the recovery key")):
+        refuses(cluster, f"{init} {flags}", cause)
+    cluster.sh("echo text >d/recovery.key")
+    refuses(cluster, init, "cannot use /home/ann/d/recovery.key as the recovery key")
+
+    cluster.stop(cluster.start(f"{init} --dir e --recovery-key key").logs(RUNNING))
+    cluster.start(f"{init} --dir d --recovery-key - <key").logs(RUNNING)  # can be read only once
+
+
+@test("a move does not record the CA of another cluster as the member's own")
+def foreign_ca(scratch):
+    cluster = Local(scratch)
+    init = f"moat init --members 1 {PORTS}"
+    for directory in "d", "e":
+        cluster.stop(cluster.start(f"{init} --dir {directory}").logs(RUNNING))
+    cluster.stop(cluster.start(f"{init} --dir d --ca-dir e/ca --address 127.0.0.2").logs(RUNNING))
+    same(plan_of("d")["ca_dir"], "/home/ann/d/ca")
