@@ -5,6 +5,7 @@
 #include "core/base/mem.h"
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
@@ -202,7 +203,7 @@ static enum rc give_up_unreachable(struct turn *t, struct invitation *i)
     struct address peer = {0};
     char address[ADDRESS_TEXT_MAX];
     const char *why = shorten(t, members_link_error(t, i->member_id));
-    (void)!grant_parse_url(i->request.peer_url, &peer, NULL);
+    (void)!member_url_parse(i->request.peer_url, &peer, NULL);
     const unsigned port =
         *i->request.ssh_host ? (unsigned)strtoul(i->request.ssh_host, NULL, 10) : peer.port;
     return begin_undoing(

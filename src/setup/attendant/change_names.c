@@ -3,6 +3,7 @@
 #include "core/x509/member.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/issuers.h"
+#include "setup/authority/member_url.h"
 
 /* An issuer's first host also counts, because the member may be moving there. */
 static enum rc check_members(struct turn *t, const struct ca_dir *ca, struct texts names)
@@ -12,7 +13,7 @@ static enum rc check_members(struct turn *t, const struct ca_dir *ca, struct tex
         const struct pb_member *m = &t->members.members[k];
         struct address peer;
         for (size_t i = 0; i < m->peer_urls_n && rc == RC_OK; i++)
-            if (grant_parse_url(arena_string(&t->calls.arena, m->peer_urls[i]), &peer, NULL) ==
+            if (member_url_parse(arena_string(&t->calls.arena, m->peer_urls[i]), &peer, NULL) ==
                 RC_OK)
                 rc = issuers_check_names(names, peer.name, t->err);
     }

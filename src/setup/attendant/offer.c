@@ -6,6 +6,7 @@
 #include "core/x509/der.h"
 #include "pki/ca/issue.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,7 +80,7 @@ static bool has_endpoint_on(const struct token *t, const char *host)
 {
     struct address at;
     for (size_t i = 0; i < t->endpoints_n; i++)
-        if (grant_parse_url(t->endpoints[i], &at, NULL) == RC_OK && ip_is_same_host(at.name, host))
+        if (member_url_parse(t->endpoints[i], &at, NULL) == RC_OK && ip_is_same_host(at.name, host))
             return true;
     return false;
 }
@@ -209,7 +210,7 @@ static struct texts list_addresses(struct turn *t)
             texts_add(&urls, &t->calls.arena, arena_string(&t->calls.arena, m->client_urls[0]));
     }
     for (size_t k = 0; k < urls.n; k++)
-        if (grant_parse_url(urls.v[k], &(struct address){0}, NULL) == RC_OK)
+        if (member_url_parse(urls.v[k], &(struct address){0}, NULL) == RC_OK)
             texts_add(&addresses, &t->a->kept, urls.v[k] + strlen("https://"));
     return addresses;
 }

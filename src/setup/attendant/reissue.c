@@ -9,6 +9,7 @@
 #include "pki/ca/server_certs.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/issuers.h"
+#include "setup/authority/member_url.h"
 
 #define ABANDONED_S 600
 
@@ -153,7 +154,7 @@ static enum rc grant(struct turn *t, const char *member, const struct request *r
     if (rc == RC_OK && (!name || strcmp(name, member) != 0 || pki_key_type(key) != PKI_ECDSA))
         rc = err_set(t->err, RC_INVALID, "%s can request only its own ECDSA issuer", member);
     if (rc == RC_OK)
-        rc = grant_parse_url(r->subject, &peer, t->err);
+        rc = member_url_parse(r->subject, &peer, t->err);
     if (rc == RC_OK)
         rc = turn_open_ca(t, &ca);
     if (rc == RC_OK)

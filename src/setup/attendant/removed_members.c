@@ -5,6 +5,7 @@
 #include "core/base/fnv.h"
 #include "core/base/wr.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 
 #include <sys/stat.h>
 
@@ -34,7 +35,8 @@ static struct reply ask_through(struct turn *t, struct blocking_loop *loop, cons
     struct reply r = {.has_vote = true};
     struct address address;
     if (!at || at->client_urls_n == 0 ||
-        grant_parse_url(arena_string(&t->calls.arena, at->client_urls[0]), &address, NULL) != RC_OK)
+        member_url_parse(arena_string(&t->calls.arena, at->client_urls[0]), &address, NULL) !=
+            RC_OK)
         return r;
     files.clients.keys = m->keys.v;
     files.clients.key_count = m->keys.n;

@@ -6,6 +6,7 @@
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/issuers.h"
+#include "setup/authority/member_url.h"
 
 #include <inttypes.h>
 
@@ -305,7 +306,7 @@ static enum rc check_host(struct turn *t, const char *host)
     char quoted[TEXT_QUOTED_MAX];
     const char *url = strchr(host, ':') ? turn_printf(t, "https://[%s]:1", host)
                                         : turn_printf(t, "https://%s:1", host);
-    if (grant_parse_url(url, &address, NULL) == RC_OK)
+    if (member_url_parse(url, &address, NULL) == RC_OK)
         return RC_OK;
     return err_set(t->err, RC_INVALID, "--host %s is not the address or name of one machine: %s",
                    text_quote(slice_str(host), quoted), names_host_hint(host));

@@ -6,6 +6,7 @@
 #include "pki/ca/machines.h"
 #include "pki/doctor/dial.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 #include "ssh/client/bastion.h"
 
 #define TRIAL_MS       10000u /* includes the time that a member needs to apply the route */
@@ -31,7 +32,7 @@ static bool lists_all_members(struct turn *t, const struct route *r)
         const struct pb_member *m = &t->members.members[k];
         struct address peer;
         if (m->peer_urls_n == 0 ||
-            grant_parse_url(arena_string(arena, m->peer_urls[0]), &peer, NULL) != RC_OK ||
+            member_url_parse(arena_string(arena, m->peer_urls[0]), &peer, NULL) != RC_OK ||
             !route_find_host(r, peer.name, arena, &(struct route_host){0}))
             return false;
     }
@@ -127,7 +128,7 @@ static enum rc update(struct turn *t, struct ca_dir *ca, const char *member,
     struct address peer = {0};
     struct route route = {0};
     enum rc rc = forwarding_check_host(ca, member, r->subject, r->ssh_host, t->err);
-    if (rc != RC_OK || grant_parse_url(r->subject, &peer, t->err) != RC_OK)
+    if (rc != RC_OK || member_url_parse(r->subject, &peer, t->err) != RC_OK)
         return RC_INVALID;
     const struct issued *issuer = find_issuer(ca, member, peer.name);
     if (!issuer)

@@ -8,6 +8,7 @@
 #include "core/os/process.h"
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 #include "ssh/client/bastion.h"
 
 #include <errno.h>
@@ -331,7 +332,7 @@ static enum rc update_endpoints(struct turn *t)
         const struct pb_member *m = &t->members.members[i];
         for (size_t k = 0; k < m->client_urls_n && !m->is_learner && current.n < TEXTS_MAX; k++) {
             const char *url = arena_string(arena, m->client_urls[k]);
-            if (grant_parse_url(url, &address, NULL) == RC_OK && !texts_contain(current, url))
+            if (member_url_parse(url, &address, NULL) == RC_OK && !texts_contain(current, url))
                 texts_add(&current, arena, url);
         }
     }

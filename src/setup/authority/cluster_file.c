@@ -4,7 +4,7 @@
 #include "core/base/text.h"
 #include "core/os/atomic_file.h"
 #include "pki/ca/owner.h"
-#include "setup/authority/grant.h"
+#include "setup/authority/member_url.h"
 #include "setup/mailbox/token.h"
 
 #include <unistd.h>
@@ -22,7 +22,7 @@ static bool is_complete(const struct cluster_file *f)
 {
     struct address address;
     for (size_t i = 0; i < f->endpoints.n; i++)
-        if (grant_parse_url(f->endpoints.v[i], &address, NULL) != RC_OK)
+        if (member_url_parse(f->endpoints.v[i], &address, NULL) != RC_OK)
             return false;
     return f->endpoints.n > 0 && strlen(f->id) == TOKEN_CLUSTER_LEN &&
            strspn(f->id, "0123456789abcdef") == TOKEN_CLUSTER_LEN;

@@ -7,7 +7,7 @@
 #include "core/x509/der.h"
 #include "pki/ca/rotate.h"
 #include "setup/authority/authority.h"
-#include "setup/authority/grant.h"
+#include "setup/authority/member_url.h"
 #include "ssh/proto/wire.h"
 
 #define DERIVE_LABEL "moat forwarding CA 1" /* part of the stored format */
@@ -56,7 +56,7 @@ static enum rc make_entry(const struct forwarding_change *c, struct arena *arena
                           struct route_host *host, struct err *err)
 {
     struct address peer = {0};
-    enum rc rc = grant_parse_url(c->peer_url, &peer, err);
+    enum rc rc = member_url_parse(c->peer_url, &peer, err);
     *line = arena_printf(arena, "%s %s %s", c->owner, peer.name, c->ssh_host);
     if (!route_host_parse(*line, arena, host))
         rc = err_set(err, RC_INVALID,

@@ -2,7 +2,6 @@
 #include "setup/authority/grant.h"
 #include "core/base/ip.h"
 #include "core/base/text.h"
-#include "core/text/host_url.h"
 #include "pki/ca/issue.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
@@ -10,6 +9,7 @@
 #include "pki/trust/bundle.h"
 #include "setup/authority/forwarding.h"
 #include "setup/authority/issuers.h"
+#include "setup/authority/member_url.h"
 
 static const char *const loopback_hosts[] = {"localhost", "127.0.0.1", "::1"};
 
@@ -23,31 +23,6 @@ static bool is_loopback(const char *host)
     return false;
 }
 
-bool grant_is_one_host(const char *host)
-{
-    if (ip_is_address(host))
-        return !ip_is_same_host(host, "0.0.0.0") && !ip_is_same_host(host, "::");
-    return names_is_domain(host) && *host != '*';
-}
-
-enum rc grant_parse_url(const char *url, struct address *out, struct err *err)
-{
-    AUTO(arena_fini) struct arena arena = {0};
-    struct host_url parsed;
-    char address[ADDRESS_TEXT_MAX];
-    char quoted[TEXT_QUOTED_MAX];
-    if (host_url_parse(url, &arena, &parsed, NULL) != RC_OK || parsed.addr.is_path ||
-        parsed.addr.port == 0 || !slice_has_prefix(slice_str(url), SLICE_LIT("https://")) ||
-        strcmp(url + strlen("https://"), address_format(&parsed.addr, address)) != 0 ||
-        !grant_is_one_host(parsed.addr.name))
-        return err_set(err, RC_INVALID,
-                       "%s is not a valid URL for a member: use https://HOST:PORT, with the IP "
-                       "address or DNS name of one machine",
-                       text_quote(slice_str(url), quoted));
-    *out = parsed.addr;
-    return RC_OK;
-}
-
 /* The cluster connects to the peer URL, which shows that the member has that host. Nothing would
  * show it for another host in the client URL. */
 enum rc grant_check_urls(const char *peer_url, const char *client_url, const char *bound_host,
@@ -55,9 +30,9 @@ enum rc grant_check_urls(const char *peer_url, const char *client_url, const cha
 {
     struct address peer = {0};
     struct address client = {0};
-    enum rc rc = grant_parse_url(peer_url, &peer, err);
+    enum rc rc = member_url_parse(peer_url, &peer, err);
     if (rc == RC_OK)
-        rc = grant_parse_url(client_url, &client, err);
+        rc = member_url_parse(client_url, &client, err);
     if (rc == RC_OK && *bound_host && !ip_is_same_host(peer.name, bound_host))
         return err_set(err, RC_INVALID,
                        "this token is only for the host %s, not for %s: run `moat join` on that "
@@ -77,7 +52,7 @@ enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err 
 {
     struct address peer = {0};
     struct pki_list hosts = {0};
-    enum rc rc = grant_parse_url(g->peer_url, &peer, err);
+    enum rc rc = member_url_parse(g->peer_url, &peer, err);
     if (rc == RC_OK)
         rc = issuers_check_peer_url(ca, g->peer_url, err);
     if (rc != RC_OK)

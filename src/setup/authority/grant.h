@@ -3,7 +3,6 @@
 #ifndef MOAT_SETUP_AUTHORITY_GRANT_H
 #define MOAT_SETUP_AUTHORITY_GRANT_H
 
-#include "core/text/address.h"
 #include "pki/ca/ca.h"
 #include "pki/ca/machines.h"
 #include "setup/mailbox/message.h"
@@ -21,9 +20,6 @@ struct grant {
     const char *ssh_host;        /* as in struct forwarding_change */
 };
 
-bool grant_is_one_host(const char *host); /* a DNS name or IP address, but no wildcard */
-/* Parse "https://HOST:PORT". */
-MUST_USE enum rc grant_parse_url(const char *url, struct address *out, struct err *err);
 /* Check a member's URLs. bound_host is the only host that it may use, or "". */
 MUST_USE enum rc grant_check_urls(const char *peer_url, const char *client_url,
                                   const char *bound_host, struct err *err);

@@ -9,6 +9,7 @@
 #include "setup/authority/authority.h"
 #include "setup/authority/cluster_file.h"
 #include "setup/authority/grant.h"
+#include "setup/authority/member_url.h"
 
 bool issuers_has_host(struct texts hosts, const char *host)
 {
@@ -44,7 +45,7 @@ enum rc issuers_check_names(struct texts names, const char *peer_host, struct er
                        ISSUERS_NAMES_MAX);
     for (size_t i = 0; i < names.n; i++) {
         const char *name = names.v[i];
-        if (!grant_is_one_host(name))
+        if (!member_url_is_one_host(name))
             return err_set(err, RC_INVALID, "%s is not a valid name for --san: %s",
                            text_quote(slice_str(name), quoted),
                            strchr(name, '*') || ip_is_address(name)
@@ -78,7 +79,7 @@ enum rc issuers_require_names(const char *dir, struct texts names, struct err *e
 enum rc issuers_check_peer_url(const struct ca_dir *ca, const char *url, struct err *err)
 {
     struct address peer;
-    enum rc rc = grant_parse_url(url, &peer, err);
+    enum rc rc = member_url_parse(url, &peer, err);
     for (size_t k = 0; k < ca->issued.n && rc == RC_OK; k++) {
         AUTO(pki_template_fini) struct pki_template t = {0};
         (void)issuers_read(ca, &ca->issued.v[k], &t);

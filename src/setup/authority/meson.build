@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'grant.c',
   'issuers.c',
   'lost_ca.c',
+  'member_url.c',
   'recovery_input.c',
   'restore_ca.c',
   'rotation_file.c',
