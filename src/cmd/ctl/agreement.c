@@ -35,11 +35,14 @@ bool agreement_check(struct ctl *ctl, const struct slice *endpoints, size_t n)
         return true;
     options.connect.endpoints = endpoints;
     options.connect.endpoints_n = n;
-    /* Do not let an unresponsive endpoint delay this extra check by a full --command-timeout. */
+    /* 0 selects the default timeout, SURVEY_TIMEOUT_MS. With --command-timeout, an unresponsive
+     * endpoint would delay this extra check for too long. */
     options.connect.timeout_ms = 0;
     struct survey *survey = survey_new(&ctl->loop, &options);
     bool differs = find_difference(survey_run(survey, SURVEY_STATUS), &difference);
-    if (differs) /* the leader may have changed between two answers, so ask again */
+    /* A leader change between two servers' responses can look like a difference, so query the
+     * servers again. */
+    if (differs)
         differs = find_difference(survey_run(survey, SURVEY_STATUS), &difference);
     survey_free(survey);
     if (!differs)

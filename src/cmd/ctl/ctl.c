@@ -36,7 +36,7 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
 /* ---- Settings ---- */
 
 /* Apply the ETCDCTL_ environment variables to the flags, then resolve the connection settings.
- * Applying the variables is a separate step because they also set flags that are unrelated to
+ * connect_resolve alone is not enough, because the variables also set flags that are unrelated to
  * connecting, such as --write-out. */
 static int choose_settings(struct ctl *ctl)
 {
@@ -150,8 +150,8 @@ static int resolve_route(struct ctl *ctl)
     struct err err = {0};
     enum rc rc = bastion_open(ctl->loop.io, &ctl->settings.ssh, &err);
     bool rejected = rc == RC_INVALID || rc == RC_PERMISSION || rc == RC_FOREIGN;
-    /* A long-running command (`patient`) continues while the SSH host is down. It retries the SSH
-     * login for each new connection. */
+    /* If the SSH host is down, a long-running command (ctl->patient) continues anyway. It retries
+     * the SSH login for each new connection. */
     if (rc == RC_OK || (ctl->patient && !rejected))
         return EXIT_OK;
     int code = cli_fail(rc == RC_INVALID ? EXIT_BAD_ARGS : EXIT_BAD_CONNECTION, "%s", err.text);
@@ -359,7 +359,7 @@ int ctl_main(int argc, char **argv, const struct ctl_caller *caller)
     struct err err = {0};
     int code;
     if (cli_open(&cli, argc, argv, &code)) {
-        /* struct command is the first field of ctl_command */
+        /* The cast is safe, because struct ctl_command begins with a struct command. */
         ctl.command = (const void *)cli.command;
         ctl.args = cli.args;
         code = blocking_loop_init(&ctl.loop, &err) == RC_OK ? ctl.command->run(&ctl)

@@ -112,9 +112,9 @@ static void explain_failures(const struct ctl *ctl, const struct answers *all)
                         (int)a->explain.n, (const char *)a->explain.p);
 }
 
-/* Return whether the endpoints that answered belong to the same cluster. With --cluster, those
- * endpoints come from a member list. The servers in --endpoints are then compared too, because one
- * of them supplied that list. */
+/* Return whether the endpoints that answered belong to the same cluster. With --cluster, the
+ * queried endpoints come from a member list, which a server in --endpoints supplied. The check
+ * therefore includes the servers in --endpoints too. */
 static bool is_one_cluster(struct ctl *ctl, const struct answers *all)
 {
     const struct slice *given = ctl->settings.endpoints;

@@ -90,8 +90,8 @@ int cmd_env(struct ctl *ctl)
                          "do; forward their ports with `moat tunnel`, or add --listen PORT to the "
                          "`moat join` command from `moat invite --ssh`");
     if (uses_ssh)
-        /* Clearing this flag skips the automatic certificate renewal after the command. The renewal
-         * would need an SSH session, which this command has not opened. */
+        /* Keep ctl_main from renewing the client certificate after this command. The renewal would
+         * need an SSH session, which this command has not opened. */
         ctl->choice.directory.identity = false;
     return EXIT_OK;
 }

@@ -62,8 +62,8 @@ static int64_t churn(struct pb_weight w)
     return w.revisions - w.keys;
 }
 
-/* Return the usage of the key prefixes that get no row of their own: the total minus everything
- * that is printed. */
+/* Return the combined usage of the key prefixes that are not listed in the output. This is the
+ * total usage minus the usage that is listed. */
 static struct pb_weight rest_of(const struct pb_usage_response *r)
 {
     struct pb_weight rest = weight_of(r->total);
@@ -175,8 +175,8 @@ static void du_fields(const struct ctl *ctl, const void *reply)
 static const struct print_form form_du = {&wire_usage_response, du_simple, du_fields,
                                           .table = du_simple};
 
-/* Return the maximum number of groups to print. Without --limit, machine-readable formats print all
- * groups. */
+/* Return the maximum number of key prefixes to print. Without --limit, machine-readable formats
+ * print all prefixes. */
 static size_t du_limit(const struct ctl *ctl)
 {
     bool people = ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE;
@@ -308,7 +308,8 @@ struct earlier {
     uint64_t at_ns; /* 0 if there is no previous sample */
 };
 
-/* Append the heading, but only on a terminal, so that programs get just the lists. */
+/* Append the heading of `top`: endpoint, revision, database size, connections and reads. The
+ * heading is omitted unless standard output is a terminal, so that scripts need not skip it. */
 static void top_head(const struct ctl *ctl, const struct pb_top_response *r, struct earlier *last,
                      struct buf *out)
 {

@@ -195,8 +195,8 @@ static int get_stream(struct ctl *ctl, const struct pb_range_request *request,
     client_call_free(call);
     buf_fini(&chunk);
     buf_fini(&whole);
-    /* A learner rejects every RangeStream, so retry with Range. If the learner rejects that too,
-     * the client tries the next endpoint. */
+    /* A learner rejects every RangeStream call, so retry the request as a Range call. If the
+     * learner also rejects the Range call, the client tries the next endpoint. */
     if (client_status_is(&ctl->calls.status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
         return ctl_call(ctl, METHOD_RANGE, request, out);
     return fine ? EXIT_OK : ctl_call_failed(ctl, EXIT_ERROR, NULL);

@@ -61,7 +61,8 @@ int member_id_resolve(struct ctl *ctl, const char *text, uint64_t *id)
         return fail_with_member_list("several members have the name", text, &list);
     if (named == 1)
         *id = found;
-    /* Pass an unknown ID on to the server, because scripts expect the server's error message. */
+    /* If `text` is a number but matches no member, use it as the ID anyway. The server then rejects
+     * the ID with the error message that scripts expect. */
     return named == 1 || is_number ? EXIT_OK
                                    : fail_with_member_list("no member has the name", text, &list);
 }

@@ -13,9 +13,10 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define EVERY_MS  1000u
-#define SAMPLE_MS 500u /* A single printout takes two samples this far apart, to calculate rates.  \
-                        */
+#define EVERY_MS 1000u
+#define SAMPLE_MS                                                                                  \
+    500u /* A single printout takes two samples this far apart, to calculate rates.                \
+          */
 
 #define NO_LOGIN_NOTE "the password or token was not sent, because the URL is not https"
 
@@ -42,8 +43,9 @@ struct cluster_view {
 
 /* ---- Querying the members ---- */
 
-/* Find one of the user's endpoints that answered but knows no leader. If a member has had no leader
- * since it started, it answers Status but not MemberList. */
+/* Return a server from the user's endpoints that answered Status but has no leader, or NULL. Such a
+ * server may supply no member list: a member does not answer MemberList until it has had a leader
+ * since its start. */
 static const struct survey_server *find_leaderless(const struct survey_result *r)
 {
     for (const struct survey_server *s = r->servers; s < r->servers + r->servers_n; s++)
@@ -52,8 +54,9 @@ static const struct survey_server *find_leaderless(const struct survey_result *r
     return NULL;
 }
 
-/* Query the servers. If no server returns the member list, wait for the endpoints until
- * --command-timeout, and then fail like any other command. */
+/* Query the status of the servers. Retry until a server returns the member list or an endpoint
+ * reports that it has no leader. If neither happens within --command-timeout, fail like any other
+ * command. */
 static enum rc run_survey(struct ctl *ctl, struct cluster_view *v, uint64_t *begun_ns)
 {
     const uint64_t deadline_ns = ctl_deadline(ctl);
@@ -71,8 +74,9 @@ static enum rc run_survey(struct ctl *ctl, struct cluster_view *v, uint64_t *beg
     return rc;
 }
 
-/* Add a row for the member. The row shows any status received from the member's URL, even if a gRPC
- * proxy answered, or if the member is suspended during a switch from etcd to moat. */
+/* Add a row for the member. The row uses any Status response from the member's URL. That includes a
+ * response from a gRPC proxy, or from a member that is suspended while the cluster migrates from
+ * etcd to moat. */
 static void add_row(struct cluster_view *v, const struct survey_member *m, uint64_t now_ns)
 {
     const struct survey_server *s = m->server;
@@ -110,8 +114,8 @@ static enum rc look(struct ctl *ctl, struct cluster_view *v)
 
 /* ---- Output ---- */
 
-/* Return whether the member denied the Status request because the password or token was not
- * sent. */
+/* Return whether the member denied the Status request because this client did not log in. The
+ * client has a password or token, but is not allowed to send it to this member's URL. */
 static bool lacks_login(const struct row *row)
 {
     return row->server && row->server->login_withheld && row->server->status_denied;
@@ -289,7 +293,7 @@ static enum rc draw(struct ctl *ctl, void *arg, struct buf *out)
 
 static enum rc draw_once(struct ctl *ctl, struct cluster_view *v, struct buf *out)
 {
-    if (ctl->format != FORMAT_JSON) { /* rates need an earlier sample */
+    if (ctl->format != FORMAT_JSON) { /* take an extra sample, because rates need two */
         uint64_t until = blocking_deadline(SAMPLE_MS);
         enum rc rc = look(ctl, v);
         if (rc != RC_OK)
@@ -317,12 +321,13 @@ int cmd_member_top(struct ctl *ctl)
         return code;
     if (ctl->format == FORMAT_FIELDS || ctl->format == FORMAT_PROTOBUF)
         return print_unsupported(ctl->format == FORMAT_FIELDS ? "fields" : "protobuf");
-    /* If the endpoints belong to different clusters, print only once, because the live view would
-     * hide the warning. */
+    /* If the endpoints belong to different clusters, agreement_check_given prints a warning. In
+     * that case print the table once, because the full-screen live view would hide the warning. */
     bool once = !agreement_check_given(ctl) || flag_bool(ctl->flags, "once");
     struct survey_options options = {
         .connect = ctl->settings, .with_metrics = true, .trusts_members = true};
-    /* an unresponsive member must not delay each sample by --command-timeout */
+    /* 0 selects the default timeout, SURVEY_TIMEOUT_MS. With --command-timeout, an unresponsive
+     * member would delay each sample for too long. */
     options.connect.timeout_ms = 0;
     struct cluster_view *v = arena_zalloc(&ctl->arena, sizeof(*v));
     v->survey = survey_new(&ctl->loop, &options);

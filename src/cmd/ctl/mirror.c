@@ -38,8 +38,9 @@ static int resolve_destination(struct ctl *ctl, struct mirror *m)
     };
     who.secure = !flag_bool(ctl->flags, "dest-insecure-transport") || *who.tls.cacert ||
                  *who.tls.cert || *who.tls.key;
-    /* The SSH servers that are saved for the source cluster forward only to that cluster's members.
-     * So bypass SSH unless the destination is one of the source's endpoints. */
+    /* The saved settings may reach the source cluster through SSH servers, which forward only to
+     * that cluster's members. In that case connect to the destination directly, unless it is one of
+     * the source's endpoints. */
     who.direct = ctl->settings.ssh.refresh &&
                  !endpoints_contain(ctl->settings.endpoints, ctl->settings.endpoints_n, endpoint);
     int code = ctl_split_user(ctl, "Destination Password: ", &who);

@@ -38,8 +38,8 @@ bool ctl_take_stop(struct ctl *ctl)
     return process_take_stop(ctl->loop.stop_fd);
 }
 
-/* Return `more` followed by the current environment. `more` is first because the first occurrence
- * of a duplicate name takes effect. */
+/* Return the child's environment: the variables in `more`, followed by the current environment. If
+ * a name occurs twice, the first entry takes effect, so `more` has priority. */
 static char **environment(char *const *more)
 {
     size_t n = 0;

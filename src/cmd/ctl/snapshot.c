@@ -55,8 +55,8 @@ int cmd_snapshot_save(struct ctl *ctl)
         return code;
     const struct slice *endpoints = ctl->settings.endpoints;
     size_t n = ctl->settings.endpoints_n;
-    /* The user must give exactly one endpoint. Saved settings (the client directory) may list
-     * several, and the first one that answers is then used. */
+    /* Require exactly one endpoint, unless the endpoints come from the user's saved settings (the
+     * client directory). Of several saved endpoints, the first that answers is used. */
     if (n != 1 && connect_origin(&ctl->choice, "endpoints") != CONNECT_DIRECTORY) {
         struct buf list = {0};
         for (size_t i = 0; i < n; i++)

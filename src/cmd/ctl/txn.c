@@ -62,10 +62,9 @@ static int build(struct ctl *sub, struct pb_request_op *op)
     if (sub->command->run == cmd_put) {
         op->request_put = arena_zalloc(arena, sizeof(*op->request_put));
         op->request_case = PB_OP_PUT;
+        /* stdin holds the transaction, so put cannot read a value from it. */
         if (sub->args.n == 1 && !flag_bool(sub->flags, "ignore-value"))
             return cli_fail(EXIT_BAD_ARGS, "put command needs 1 argument and input from stdin or 2 "
-                                           /* stdin holds the transaction, so put cannot read a
-                                            * value from it */
                                            "arguments");
         return ctl_put_request(sub, op->request_put);
     }
@@ -74,8 +73,9 @@ static int build(struct ctl *sub, struct pb_request_op *op)
     return ctl_del_request(sub, op->request_delete_range);
 }
 
-/* Parse a get, put or del line. Global options are not accepted here. On failure, the reason is in
- * `why` if etcdctl also rejects the line, and in `err` if only moat rejects it. */
+/* Parse a get, put or del line. Global options are not accepted here. If etcdctl also rejects the
+ * line, the reason is stored in `why`. If only moat rejects the line, the reason is stored in
+ * `err`. */
 static enum rc parse_request(struct ctl *sub, struct words *words, struct err *why, struct err *err)
 {
     const char *name = words->v[0];
@@ -91,7 +91,7 @@ static enum rc parse_request(struct ctl *sub, struct words *words, struct err *w
         return RC_NOT_FOUND;
     flag_values_add(sub->flags, sub->command->is.flags, sub->command->is.flags_n);
     enum rc rc = flag_values_parse(sub->flags, words->n - 1, words->v + 1, &sub->args, why);
-    /* del checks its own argument count */
+    /* Reject extra arguments of get and put. The del command checks its own arguments. */
     if (rc == RC_OK && sub->args.n > 2 && sub->command->run != cmd_del)
         return err_set(err, RC_INVALID,
                        "unexpected argument \"%s\": put quotation marks around a key or value that "
@@ -122,7 +122,8 @@ static int add_op(struct part *p, struct slice line)
         code = build(&sub, &p->ops[p->n]);
     flag_args_fini(&sub.args);
     flag_values_fini(&flags);
-    /* `sub` allocated from a copy of the arena struct, so copy the updated struct back. */
+    /* sub.arena started as a copy of p->ctl->arena. Copy it back, so that p->ctl owns the memory
+     * that was allocated above. */
     p->ctl->arena = sub.arena;
     p->n += code == EXIT_OK;
     return code;

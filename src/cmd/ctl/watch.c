@@ -88,7 +88,7 @@ static char *variable(const char *name, struct slice value)
     return (char *)text.p; /* the caller frees the string */
 }
 
-/* Run the program for one event. Returns EXIT_OK, or the exit code for the command. */
+/* Run the user's program for one event. Returns EXIT_OK, or EXIT_ERROR if the program failed. */
 static int run_for(struct ctl *ctl, const struct target *t, int64_t revision,
                    const struct pb_event *e)
 {
@@ -117,8 +117,8 @@ static int run_for(struct ctl *ctl, const struct target *t, int64_t revision,
     return EXIT_ERROR;
 }
 
-/* Print one watch response and run the program for its events. Returns EXIT_OK, or the exit code
- * for the command. */
+/* Print one watch response, and run the user's program for each event in it. Returns EXIT_OK, or
+ * the code with which `watch` must exit. */
 static int handle_response(struct ctl *ctl, const struct target *t,
                            const struct pb_watch_response *r)
 {

@@ -13,8 +13,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The page's URL is printed once the cluster has been queried for the first time, but no later than
- * after this delay. */
+/* Maximum time to wait for the first query of the cluster before printing the status page's URL. */
 #define ANNOUNCE_MS 600u
 
 struct announcement {
@@ -93,8 +92,8 @@ static int show(struct ctl *ctl, const struct access_ssh_rights *ssh, struct buc
     ctl->patient = true;
     ctl->all_members = true;
     int code = ctl_setup(ctl);
-    /* Without a terminal, omit the prompt, because it would be mixed with the page on standard
-     * output. */
+    /* Show the password prompt only if standard input is a terminal. In a script, the prompt would
+     * be mixed with the status page on standard output. */
     if (code == EXIT_OK)
         code = ctl_split_user(ctl, isatty(STDIN_FILENO) ? "Password: " : NULL, &ctl->settings);
     if (code != EXIT_OK)

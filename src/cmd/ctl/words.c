@@ -87,8 +87,8 @@ static void note_odd(struct slice word, bool quoted, struct slice behind, struct
     if (quoted && behind.n > 0 && !text_is_space(behind.p[0]))
         err_set(&out->odd, RC_INVALID, "unexpected text directly after a closing quotation mark");
     while (!quoted && word.n > 0 && (word.p[word.n - 1] == '"' || word.p[word.n - 1] == '\''))
-        /* Do not warn about quotes at the end of an unquoted word. They are ordinary characters
-         * here, unlike in a shell. */
+        /* Exclude trailing quotation marks from the check below. Unlike a shell, this parser treats
+         * them as ordinary characters in an unquoted word. */
         word.n--;
     struct err why = {0};
     if (!quoted && text_check(word, &why) != RC_OK)
@@ -266,9 +266,9 @@ enum rc words_compare(struct slice line, struct arena *arena, struct pb_compare 
     enum rc rc = RC_OK;
     if (!take_comparison(slice_skip(line, c.target.n + 1), &c)) {
         rc = incomplete(line, &c, err);
+    } else if (c.rest.n > 0) {
         /* etcdctl ignores text after the comparison. Reject it, because the user may have meant it
          * as a second condition. */
-    } else if (c.rest.n > 0) {
         rc = err_set(err, RC_INVALID,
                      "malformed comparison: %.*s (only one comparison is allowed per line)",
                      (int)line.n, (const char *)line.p);

@@ -213,8 +213,7 @@ int ctl2_user_get(struct ctl2 *c)
         return code;
     if (get_names(c, &(struct ask){&users, "GET", slice_str(c->args[0])}, &roles, &names) != RC_OK)
         return ctl2_failed(c, "");
-    /* The padding copies a quirk of etcdctl, which prints one extra space per role before the role
-     * names. */
+    /* Print one extra space per role before the role names, because etcdctl does so. */
     printf("User: %s\nRoles: %*s", c->args[0], (int)names.n, "");
     ctl2_print_list(names, " ");
     putchar('\n');

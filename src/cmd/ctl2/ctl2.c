@@ -19,8 +19,8 @@
 
 /* ---- Settings ---- */
 
-/* Apply the ETCDCTL_ environment variables. Unlike in the v3 etcdctl, an option overrides its
- * variable, and some options have no variable. */
+/* Apply the ETCDCTL_ environment variables. There are two differences from the v3 etcdctl: a
+ * command-line option overrides its variable, and the options in `without` have no variable. */
 static void apply_environment(struct ctl2 *c)
 {
     static const char *const without[] = {"debug",   "no-sync",       "output",

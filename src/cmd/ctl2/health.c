@@ -121,8 +121,8 @@ int ctl2_cluster_health(struct ctl2 *c)
     if (code != EXIT2_OK)
         return code;
     struct client_v2_members_call asking = ctl2_asking(c);
-    /* Extend the deadline by one timeout per additional endpoint, so that unresponsive endpoints
-     * cannot use up all the time. */
+    /* Each unresponsive endpoint can use up head_timeout_ms. Extend the deadline by that time for
+     * each endpoint after the first, so that every endpoint can be tried. */
     if (c->options.head_timeout_ms > 0)
         for (size_t i = 1; client_v2_endpoint(c->client, i); i++)
             asking.deadline_ns += c->options.head_timeout_ms * NS_PER_MS;

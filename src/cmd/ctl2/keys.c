@@ -48,8 +48,8 @@ static int run_key_op(struct ctl2 *c, struct client_v2_op *op, struct client_v2_
     op->deadline_ns = ctl2_asking(c).deadline_ns;
     if (client_v2_keys(c->client, op, &c->arena, out, &c->failure) == RC_OK)
         return EXIT2_OK;
-    /* etcdctl sends deletes and create-only writes to one endpoint only, so it reports a single
-     * error instead of a list. */
+    /* If a delete or a create-only write fails, report a single error instead of a list of errors
+     * per endpoint. This matches etcdctl, which sends these requests to only one endpoint. */
     if (c->failure.tried == 1 &&
         (op->verb == CLIENT_V2_DELETE || op->exists == CLIENT_V2_IF_MISSING)) {
         const struct client_v2_failure was = c->failure;

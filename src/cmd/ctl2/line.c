@@ -82,7 +82,8 @@ static void read_command(struct ctl2_line *line, const char *word)
     }
     for (const struct command *c = NULL; (c = command_next(&ctl2_program, c));) {
         if (command_is_below(c, parent) && strcmp(command_name(c), word) == 0) {
-            line->command = (const void *)c; /* struct command is the first field of ctl2_command */
+            /* The cast is safe, because struct ctl2_command begins with a struct command. */
+            line->command = (const void *)c;
             flag_values_add(&line->flags, c->flags, c->flags_n);
             line->args.has_dash = false;
             return;

@@ -245,7 +245,8 @@ static int run_defrag(struct cli *cli)
     return 0;
 }
 
-/* Parse a number of up to three digits. Returns 1000 if the text does not start with a digit. */
+/* Parse the X or Y of a version "X.Y", up to three digits. Returns the error value 1000 if the text
+ * does not start with a digit. */
 static unsigned version_part(const char *text, const char **end)
 {
     unsigned n = 0;
@@ -275,9 +276,9 @@ static int check_target(const char *target)
     return cli_fail(EXIT_BAD_ARGS, "target version \"%s\" not supported. Minimal \"3.5\"", target);
 }
 
-/* etcd's storage format differs between versions, but moat uses one format for every etcd version
- * that it can report. So migrate changes nothing. It only checks that the directory holds moat's
- * data in a readable format, and that no server is using it. */
+/* `etcdutl migrate` converts etcd's data to the storage format of another etcd version. moat uses
+ * the same format whichever etcd version it reports, so this command changes nothing. It only
+ * checks that the directory holds readable moat data, and that no server is using the directory. */
 static int run_migrate(struct cli *cli)
 {
     const char *target = flag_string(&cli->flags, "target-version");
@@ -350,7 +351,7 @@ static const struct flag restore_flags[] = {
     {"initial-advertise-peer-urls", FLAG_STRING, "http://localhost:2380",
      "List of this member's peer URLs to advertise to the rest of the cluster"},
     {"name", FLAG_STRING, "default", "Human-readable name for this member"},
-    /* An option of moat only. It is hidden, so that the help text matches etcdutl's. */
+    /* etcdutl lacks the next two options. They are hidden, so that the help matches etcdutl's. */
     {"salvage", FLAG_BOOL, NULL, NULL},
     {"from-wal-dir", FLAG_STRING, NULL, NULL},
     {"skip-hash-check", FLAG_BOOL, NULL,

@@ -20,8 +20,8 @@ static void show_progress(void *arg, uint64_t done, uint64_t bytes)
 
 enum rc import_bump(const struct flag_values *flags, struct restore_options *opt, struct err *err)
 {
-    /* `etcdctl snapshot restore` defines neither flag, and reading an undefined flag aborts.
-     * flag_changed is safe to call, so call it first. */
+    /* These two flags do not exist in `etcdctl snapshot restore`, and flag_uint and flag_bool abort
+     * on an unknown flag. flag_changed does not abort, so call it first. */
     bool bump = flag_changed(flags, "bump-revision") && flag_uint(flags, "bump-revision") > 0;
     bool mark = flag_changed(flags, "mark-compacted") && flag_bool(flags, "mark-compacted");
     if (mark != bump)

@@ -42,9 +42,9 @@ static enum rc stop_service(const char *unit, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }
 
-/* If run as root, find the account that owns the database; otherwise set *out to {0}. Root must
- * switch to that account, so that the server can open the new files, and so that files of another
- * account are not processed with root's privileges. */
+/* If run as root, find the account that owns the database. If not run as root, set *out to {0}. The
+ * caller switches from root to that account, for two reasons: the server must be able to open the
+ * new files, and another account's files must not be processed with root's privileges. */
 static enum rc find_owner(const struct local_member *m, struct account *out, struct err *err)
 {
     struct stat st;
@@ -282,10 +282,10 @@ static void append_table(const struct reports *r, struct buf *out)
     table_fini(&b);
 }
 
-/* Advise which members to start first if their data directories are copies of different ages. If
- * all members start together, the older ones could form a quorum and elect a leader that lacks the
- * newest data. So the advice is to start exactly a quorum, including the newest member. A leader
- * then needs every vote, and only the newest member can win. */
+/* Advise which members to start first, in case their data directories are copies of different ages.
+ * If all members start together, those with older data could form a quorum and elect a leader that
+ * lacks the newest data. The advice is therefore to start exactly a quorum, including the member
+ * with the newest data. A candidate then needs every vote, and only that member can win. */
 static void append_start_order(const struct reports *r, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -390,8 +390,7 @@ int moat_recover_compare(struct cli *cli)
 
 /* ---- recover take ---- */
 
-/* Append the reason why `take` should not run on this member. Appends nothing if there is no such
- * reason. */
+/* Append the reason why `moat recover take` should not run on this member, if there is one. */
 static void append_objection(const struct reports *r, bool moved, struct buf *out)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -523,11 +522,11 @@ static void drop_own_files(struct reports *r)
 /* Return the amount by which to raise the revision, so that clients never see a revision number
  * reused. Returns 0 if this member is known to have every acknowledged write.
  *
- * Each acknowledged write is stored on a quorum, so the member with the newest report normally has
- * them all. That is not certain in these cases:
- *   - The members that sent no report could form a quorum.
- *   - A member has lost data. The others may then be old copies too, which no report shows.
- *   - An interrupted `take` is repeated (`again`), and its comparison was not saved. */
+ * Each acknowledged write is stored on a quorum, so the member that reports the newest data
+ * normally has them all. That is not certain in these cases:
+ * - The members that sent no report could form a quorum.
+ * - A member has lost data. The others may then be old copies too, and no report would show it.
+ * - An interrupted `recover take` is repeated (`again`), and its comparison was not saved. */
 static uint64_t choose_bump(const struct cli *cli, const struct reports *r, bool again)
 {
     const struct pb_recover_comparison *c = &r->found;
@@ -547,8 +546,8 @@ static int take_over(const struct cli *cli, struct reports *r)
     AUTO(buf_fini) struct buf why = {0};
     struct buf out = {0};
     r->n = 1;
-    /* Read the files first. report_local switches to the member's account, which may not be allowed
-     * to read them. */
+    /* Read the report files before calling report_local. That function switches the process to the
+     * account that owns the data, and this account may not be allowed to read the files. */
     enum rc reading = read_files(cli, r, &unread);
     enum rc rc = report_local(cli, false, &local, &r->arena, own, &err);
     /* `again` means that an earlier `recover take` was interrupted. The operator confirmed that

@@ -109,8 +109,8 @@ static enum rc open_ours(struct connection *c, const struct flag_values *flags, 
                                       .cert = connect_given(choice, "cert"),
                                       .key = connect_given(choice, "key")};
     struct connect_settings with = connect_settings_of(connect_given(choice, "user"), files);
-    /* Use the SSH settings saved in the client directory. The SSH flags on the command line apply
-     * only to the --against server. */
+    /* For the server in --endpoints, use the user's saved SSH settings (in the client directory).
+     * The SSH flags on the command line apply only to the --against server. */
     if (choice->directory.applies) {
         with.ssh =
             (struct bastion_options){.url = choice->directory.profile.ssh, .try_names = true};

@@ -1,5 +1,5 @@
-/* commands - `moat help`, and the commands that pass their arguments on to another
- * program's parser, such as `moat ctl`. */
+/* commands - `moat help`, and commands such as `moat ctl` that pass their arguments unchanged to a
+ * separate command-line parser. */
 #include "cmd/common/cmd.h"
 #include "cmd/common/complete.h"
 #include "cmd/ctl/ctl.h"

@@ -9,8 +9,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Exit status if another copy of the CA directory has taken over from this one. systemd then does
- * not restart moat-ca.service. */
+/* Exit status if this CA directory is obsolete, because another copy of it now acts as the
+ * cluster's CA. systemd does not restart moat-ca.service after this status. */
 #define EXIT_SUPERSEDED 3
 
 struct service {

@@ -13,8 +13,8 @@ const struct flag invite_flags[] = {
     {"for", FLAG_DURATION, NULL, "with --ssh: end the SSH access this long from now"},
     {"host", FLAG_STRING, NULL, "the only address or DNS name that the new member may use"},
     {"hub", FLAG_STRING, NULL, "with --ssh: your own hub's configuration file or state directory"},
-    /* Hidden. When the CA service runs this command on behalf of another machine, it passes that
-     * machine's ID here. */
+    /* Hidden option. If another machine forwards `moat invite` to the CA service, the service sets
+     * this option to that machine's ID. */
     {"inviter", FLAG_STRING},
     {"key", FLAG_STRING, NULL, "with --ssh: enrol this .pub file, and print an ssh command"},
     {"list", FLAG_BOOL, NULL, "list the invitations, and who has used them"},

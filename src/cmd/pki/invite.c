@@ -23,8 +23,8 @@ struct invite {
     struct attendant_options options;
     struct attendant *attendant;
     const char *id; /* the invitation whose progress is shown; NULL until its token is printed */
-    /* If the command was forwarded to the CA's machine: its output, kept so that no progress line
-     * is printed twice. */
+    /* The output that the CA's machine returned, if the command was forwarded there. Progress lines
+     * that occur in this text are not printed again. */
     const char *printed;
     int stop_fd;
 };
@@ -257,8 +257,9 @@ static void print_members(const struct invite *v, size_t voters, size_t learners
             "%zu voters tolerate no more failures than %zu. To add another member, run: moat "
             "invite --member\n",
             voters, voters - 1);
-    /* A user who replaces one member may have lost others too, for example after a loss of quorum.
-     * A lost member's certificates are revoked only if the invitation names it with --replace. */
+    /* After a member was replaced, suggest --replace again, because more members may have been
+     * lost, for example in a loss of quorum. A plain `moat invite --member` would not revoke their
+     * certificates. */
     if (flag_changed(&v->pki.cli->flags, "replace"))
         fprintf(progress_stream(v),
                 "If another member was lost too, run this instead, which revokes its "
@@ -341,9 +342,9 @@ static enum rc invite_at_hub(struct invite *v, struct inviter *hub, struct invit
     return err_set(&v->pki.err, rc, "%s", hub->s->err.text);
 }
 
-/* Reject the flags that configure access through a hub (moat's SSH server) if `has_route` is set.
- * Clients of such a cluster connect through the members' own sshd, and every join token already
- * lists those servers. */
+/* `has_route` means that the cluster's clients connect through the members' own sshd, and every
+ * join token lists those SSH servers. In that case, reject the flags that configure access through
+ * a hub (moat's SSH server). */
 static enum rc check_route(struct invite *v, bool has_route)
 {
     const struct flag_values *f = &v->pki.cli->flags;
@@ -381,8 +382,8 @@ static enum rc create(struct invite *v)
     return rc;
 }
 
-/* Return the invitation ID from --cancel. Also accepts the token itself, or the name that `moat pki
- * list` shows. */
+/* Return the invitation ID from the value of --cancel. The value may be the ID, the join token, or
+ * the invitation's name as shown by `moat pki list`. */
 static const char *read_id(struct invite *v)
 {
     AUTO(token_fini) struct token token = {0};
@@ -392,7 +393,9 @@ static const char *read_id(struct invite *v)
     if (token_parse(slice_str(is_wrapped ? outer.cluster : id), &token, NULL) == RC_OK)
         return arena_string(&v->arena, slice_str(token.id));
     if (strstr(id, TOKEN_PREFIX) || token_version(slice_str(id)))
-        return TOKEN_PREFIX "..."; /* never echo a damaged token, which is still secret */
+        /* The token is malformed but still secret. Return a placeholder, so that it is never
+         * printed. */
+        return TOKEN_PREFIX "...";
     for (char *c = id; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     size_t n = strlen(ACCOUNTS_INVITATION_PREFIX);
@@ -441,8 +444,8 @@ static enum rc forward(struct invite *v)
         (void)!flag_value_set(flag_find(f, SLICE_LIT("cancel")), read_id(v), NULL);
     AUTO(profile_fini) struct profile own = {0};
     if (profile_read(&own, NULL, NULL) == RC_OK && route_read(own.dir, &v->arena).active)
-        /* Clients of this cluster connect through the members' sshd. Every join token lists those
-         * servers anyway, so do not forward --ssh. */
+        /* Remove --ssh from the forwarded command. This cluster's clients connect through the
+         * members' own sshd, and every join token lists those SSH servers even without the flag. */
         flag_find(f, SLICE_LIT("ssh"))->changed = false;
     enum rc rc = pki_forward(&v->pki, REQUEST_INVITE, &output);
     if (rc != RC_OK || v->pki.exit_status || flag_bool(f, "no-wait") || flag_bool(f, "list"))

@@ -52,9 +52,9 @@ static int refuse_without_profile(struct pki *p)
                            (int)names.n, (const char *)names.p);
 }
 
-/* Publish the new certificate in the cluster. Other copies of the CA directory can revoke a
- * certificate only after it is published. A failure is only a warning, because the cluster may be
- * down and need this certificate to restart. */
+/* Publish the new certificate in the cluster, so that other copies of the CA directory can revoke
+ * it. If publishing fails, only print a warning: the cluster may be down, and may need this
+ * certificate to restart. */
 static void publish_issued(struct pki *p)
 {
     struct err why = {0};

@@ -140,7 +140,8 @@ static enum rc unlock(struct pki *p)
     return rc == RC_OK ? ca_unlock(&p->a, (const char *)p->passphrase.p, &p->err) : rc;
 }
 
-/* Return the total number of revocation lists that the CAs with this role have generated. */
+/* Return how many certificate revocation lists (CRLs) have been generated so far by all CAs that
+ * have this role. */
 static uint64_t count_lists(const struct pki *p, enum ca_role role)
 {
     uint64_t n = 0;

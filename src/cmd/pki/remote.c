@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* The CA is on another machine if this machine has joined a cluster but has no CA directory.
- * Running `moat pki init` would not help in that case, because the cluster would not trust the new
- * CA. */
+/* Return true if this machine has joined a cluster but has no CA directory, which means that the CA
+ * is on another machine. `moat pki init` would not help in that case, because the cluster would not
+ * trust the new CA. */
 bool pki_ca_is_elsewhere(const struct pki *p)
 {
     AUTO(profile_fini) struct profile client = {0};

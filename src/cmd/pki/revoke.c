@@ -112,8 +112,8 @@ static enum rc revoke_in_cluster(struct pki *p, struct revocation *d)
     ca_close(&p->a);
     enum rc rc = revocation_run(&opt, d, &p->err);
     int output = pki_pause(p);
-    /* Also revoke the SSH keys that came with the revoked machines or invitations. A failure only
-     * sets the exit status, so that the revocation lists are still published. */
+    /* Also revoke the SSH keys that belong to the revoked machines or invitations. If that fails,
+     * set the exit status but continue, so that the revocation lists are still published. */
     for (size_t k = 0; k < d->with_ssh.n; k++)
         p->exit_status |= client_revoke(&opt, d->with_ssh.v[k]);
     pki_resume(p, output);
@@ -180,7 +180,8 @@ int moat_pki_revoke(struct cli *cli)
         fprintf(stderr, "moat: %s\n", d.incomplete.text);
     else if (d.incomplete.rc != RC_OK)
         rc = err_set(&p.err, d.incomplete.rc, "%s. Then run this command again", d.incomplete.text);
-    /* After a timeout, keep pki_end from publishing in the cluster, which would time out too. */
+    /* If the revocation timed out, clear of_cluster, so that pki_end does not try to publish the
+     * revocation lists in the cluster. That attempt would time out too. */
     p.of_cluster = p.of_cluster && rc != RC_TIMEOUT;
     return pki_end(&p, rc);
 }

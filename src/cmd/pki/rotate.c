@@ -24,9 +24,9 @@ static void print_state(const struct pki *p, const struct rotation_server *s, st
                BOOL(s->ready));
 }
 
-/* Print the next manual steps for a cluster that `moat init` created. The operator must copy the CA
- * files by hand. Automatic distribution needs a signed list of trusted CAs, and signing that list
- * requires the recovery key (--recovery-key). */
+/* Print the operator's next steps in a manual CA rotation, for a cluster that `moat init` created.
+ * The operator must copy the CA files by hand. They can be distributed automatically only with
+ * --recovery-key, because that key must sign the list of trusted CAs. */
 static void print_next_for_cluster(const struct pki *p, const struct rotation_check *w,
                                    struct buf *out)
 {
@@ -112,8 +112,8 @@ static void print(const struct pki *p, struct rotation_check *w)
             JSON_PUT(&json, "next", STR(w->r.next->id));
         if (w->r.old)
             JSON_PUT(&json, "old", STR(w->r.old->id));
-        /* For a cluster's CA, the phase "none" says that no automatic rotation (--recovery-key) is
-         * running. */
+        /* A cluster's CA can also be rotated automatically (--recovery-key). Report the phase
+         * "none" to show that no automatic rotation is running. */
         if (authority_exists(p->dir))
             JSON_PUT(&json, "phase", STR("none"));
         JSON_PUT(&json, "left", U64(w->r.left));
@@ -158,8 +158,8 @@ int moat_pki_rotate(struct cli *cli)
               stderr);
     if (rc == RC_OK) {
         rotation_status(&p.a, w.role, &w.r);
-        /* Check that the servers are ready, except before the first step of a rotation, which does
-         * not depend on them. */
+        /* Check that the servers are ready for the next step. Skip the check if this run starts a
+         * new rotation, because the first step does not depend on the servers. */
         if (look_only || w.r.next || w.r.old)
             rc = rotation_check_servers(&p.a, &w, &p.err);
     }

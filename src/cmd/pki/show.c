@@ -18,9 +18,9 @@
 
 const char *pki_state(const struct pki *p, const struct issued *i)
 {
-    /* i->replaced means that a newer certificate has the same name. But a user with several
-     * machines has one current certificate on each, all with the same name. So ignore the flag for
-     * the newest certificate of each machine's key. */
+    /* i->replaced is set if a newer certificate has the same name. But a user with several machines
+     * has one current certificate on each, all with the same name. So a certificate does not count
+     * as replaced if it is the newest one for its machine's key. */
     bool replaced = i->replaced && !(i->key && i->key->newest == i->order && !i->key->is_issuer &&
                                      strcmp(i->key->name, MACHINE_ATTENDANT) != 0);
     return i->revoked_s             ? "revoked"
@@ -63,9 +63,9 @@ void pki_issued_json(const struct pki *p, const struct issued *i, struct buf *ou
 
 /* ---- list ---- */
 
-/* Return the certificate to show for a machine, or NULL. This is normally its client certificate.
- * If that is missing or revoked, prefer the intermediate CA certificate (`issuer`) with which a
- * member renews its own certificates. */
+/* Return the certificate to show for a machine, or NULL. This is normally the machine's client
+ * certificate. If the client certificate is missing or revoked, prefer m->issuer, the intermediate
+ * CA with which a member renews its own certificates. */
 static const struct issued *machine_certificate(const struct machine *m)
 {
     return m->client && (!m->client->revoked_s || !m->issuer) ? m->client : m->issuer;
@@ -109,8 +109,8 @@ void pki_machines_json(const struct pki *p, struct machines list, const char *na
     json_end(w);
 }
 
-/* List the machines that have joined the cluster. The list is empty unless `moat init` created this
- * CA. For other CAs, the members' intermediate CAs are listed as ordinary certificates. */
+/* List the machines that have joined the cluster. If `moat init` did not create this CA, return an
+ * empty list. `pki list` then shows the members' intermediate CAs as ordinary certificates. */
 static struct machines list_machines(const struct pki *p, struct arena *arena)
 {
     return ca_find(&p->a, MACHINE_ATTENDANT) ? machines_list(&p->a, arena) : (struct machines){0};

@@ -271,8 +271,8 @@ int moat_pki_ssh_revoke(struct cli *cli)
         return status;
     enum rc rc = pki_open(&p, CHAIN_LOG_WRITE);
     if (rc == RC_OK && authority_exists(p.dir)) {
-        /* Synchronize with the cluster first. This CA directory may be an older copy, and
-         * pki_publish also imports the certificates that it lacks. */
+        /* Synchronize with the cluster first, because this CA directory may be an outdated copy.
+         * pki_publish also imports the certificates that are missing from the directory. */
         compared = pki_publish(&p, &(struct err){0}) == RC_OK;
         rc = pki_open(&p, CHAIN_LOG_WRITE);
     }

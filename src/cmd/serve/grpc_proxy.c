@@ -138,7 +138,7 @@ static enum rc check_flags(const struct flag_values *flags, struct err *err)
 
 /* ---- The listeners ---- */
 
-/* Storage for the values that the listeners' options point to. */
+/* Parsed flag values. The listeners' options hold pointers to these fields. */
 struct listen_flags {
     struct conf_url url;
     struct conf_url metrics_url;
@@ -230,9 +230,9 @@ static enum rc read_tls(const struct flag_values *flags, struct arena *arena,
                                  .crl = trimmed(flags, "client-crl-file", arena),
                                  .automatic = flag_bool(flags, "auto-tls")};
     read_suites(flags, &l->suites);
+    /* TLS is enabled only if the main listener's URL uses it. An https metrics URL therefore
+     * requires TLS on the main listener too. */
     setup->clients =
-        /* TLS is enabled only if the main listener's URL uses it. An https metrics URL therefore
-         * requires TLS on the main listener too. */
         (struct tls_config_options){.enabled = conf_url_is_tls(&l->url),
                                     .tls = {.cacert = tls.ca,
                                             .cert = tls.cert,

@@ -25,8 +25,9 @@ static int fail(enum rc rc, const struct err *err)
     return conf_exit_status(rc);
 }
 
-/* Return whether --no-server is given. The automation tool mgmt runs one command for both servers
- * and clients, and marks clients with this flag. */
+/* Return whether --no-server is given, in which case moat runs as a client (`moat ctl`). The
+ * automation tool "mgmt" starts servers and clients with the same command, and adds this flag for
+ * clients. */
 static bool is_client_only(const struct cli *cli)
 {
     for (size_t i = 0; i < cli->args.n; i++)
@@ -35,8 +36,8 @@ static bool is_client_only(const struct cli *cli)
     return false;
 }
 
-/* Run a member or a proxy. As in etcd, an existing data directory determines the role, regardless
- * of --proxy. */
+/* Run the process as a cluster member or as a proxy. As in etcd, a data directory from an earlier
+ * run decides between the two, regardless of --proxy. */
 static enum rc run(struct conf *conf, const char *called, bool only_proxy, struct err *err)
 {
     enum proxy_dir dir = PROXY_DIR_NEW;
@@ -76,8 +77,8 @@ static enum rc run(struct conf *conf, const char *called, bool only_proxy, struc
 
 static int serve(struct cli *cli, bool proxy)
 {
-    /* `called` is NULL if the program was invoked as etcd, which suppresses moat's human-readable
-     * messages. */
+    /* The name that the program was invoked as, or NULL if that name is etcd. With NULL, moat's own
+     * human-readable messages are suppressed. */
     const char *called = cli->program ? program_invocation_name : NULL;
     struct conf conf = {0};
     struct err err = {0};

@@ -17,7 +17,7 @@ enum kind { SERVER, KEYS, HOSTS, CLIENT, KINDS };
 
 static const struct {
     const char *flag;
-    const char *mark;  /* substring that identifies such a file by its name */
+    const char *mark;  /* a file is of this kind if its name contains this text */
     const char *usual; /* default path, absolute or relative to the home directory */
 } kinds[KINDS] = {
     [SERVER] = {"sshd-config", "sshd", SSHCONF_SERVER_FILE},
@@ -97,8 +97,8 @@ static bool has_several(struct sshconf_lines lines)
     return n == 2;
 }
 
-/* Return whether the authorized_keys file is in the account's ~/.ssh. A file elsewhere is a copy,
- * so its permissions are irrelevant. */
+/* Return whether the authorized_keys file is in the account's ~/.ssh. A file in any other directory
+ * is assumed to be a copy, whose permissions do not matter. */
 static bool keys_are_in_place(const struct examination *e)
 {
     AUTO(mem_free_at) char *real = e->paths[KEYS] ? realpath(e->paths[KEYS], NULL) : NULL;
@@ -106,8 +106,8 @@ static bool keys_are_in_place(const struct examination *e)
     return real && slice_has_prefix(slice_str(real), slice_str(folder));
 }
 
-/* Report the problems that concern the whole authorized_keys file instead of one line. They are
- * detected only if the server configuration uses this file for the account. */
+/* Report the problems of the authorized_keys file as a whole, as opposed to those of a single line.
+ * These problems are found only if sshd_config selects this file for the account. */
 static void report_file(struct examination *e, const struct permit_keys *keys)
 {
     AUTO(mem_free_at) char *given = realpath(e->paths[KEYS], NULL);

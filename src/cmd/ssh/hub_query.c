@@ -136,9 +136,11 @@ bool hub_find_keys(const struct cli *cli, const char *word, struct buf *out)
     return true;
 }
 
-/* Return whether `k` is the key that the user asked about, in the account given by --user, if any.
- * `word` is a fingerprint or a key name. It is NULL if the user gave a certificate. Only the entry
- * for that certificate then matches, not an authorized_keys line with the same public key. */
+/* Return whether `k` is the key that the user asked about. With --user, `k` must also belong to
+ * that account.
+ *
+ * `word` is a fingerprint or a key name, or NULL if the user gave a certificate. A certificate
+ * matches only its own entry, not an authorized_keys line with the same public key. */
 static bool matches_query(const struct cli *cli, const struct permit_survey_key *k,
                           const char *word)
 {
@@ -168,9 +170,10 @@ static const char *cause_of(const struct permit_survey_key *k)
     return at ? at + strlen(mark) : k->refusal;
 }
 
-/* Append the answers for keys that cannot log in. Accounts that are refused for the same reason
- * share one line. Otherwise an authorized_keys file that applies to all accounts would produce an
- * answer for every system account. Grouped entries of `keys` are set to NULL. */
+/* Append the output of `hub explain` for the keys that cannot log in. Accounts that are refused for
+ * the same reason share one line. Without this grouping, an authorized_keys file that applies to
+ * all accounts would produce output for every system account. Each grouped entry of `keys` is set
+ * to NULL. */
 static void add_shut_out(const struct permit_survey *s, const struct permit_survey_key **keys,
                          size_t n, struct buf *out)
 {
@@ -181,8 +184,8 @@ static void add_shut_out(const struct permit_survey *s, const struct permit_surv
         size_t alike = 0;
         if (!k)
             continue;
-        /* The output must begin with a detailed answer, so group accounts only once `out` is not
-         * empty. */
+        /* Group the accounts that are refused for the same reason as `k`. Skip this while `out` is
+         * empty, because the output must begin with a full explanation for one account. */
         for (size_t j = i; out->n > 0 && j < n; j++) {
             if (!keys[j] || !sshconf_at_eq(keys[j]->refused_at, k->refused_at) ||
                 strcmp(cause_of(keys[j]), cause_of(k)) != 0)

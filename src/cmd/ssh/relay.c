@@ -48,7 +48,8 @@ int moat_relay(struct cli *cli)
     if (args->dash > (listen || connect ? 0 : 2))
         return cli_usage_error(cli, "unexpected argument \"%s\"; to run a command, put it after --",
                                args->v[args->dash - 1]);
-    AUTO(mem_free_at) char *pair = NULL; /* joins the arguments HOST PORT, which nc also accepts */
+    /* Like nc, accept HOST PORT as two arguments. `pair` holds them joined as HOST:PORT. */
+    AUTO(mem_free_at) char *pair = NULL;
     if (args->dash == 2)
         pair = mem_printf(strchr(args->v[0], ':') ? "[%s]:%s" : "%s:%s", args->v[0], args->v[1]);
     if (args->dash > 0)

@@ -87,8 +87,8 @@ static int usage_error(const struct call *c, const char *why)
 }
 
 /* `seed` is the address of an etcd server from --seeds. If --ssh-url contains %h, the tunnel logs
- * in to that server's machine. So save the host name for %h, and change the forwarding target to
- * localhost. */
+ * in to that server's machine. In that case, save the seed's host name as the value of %h, and
+ * change the host in `seed` to localhost. */
 static enum rc take_seed_host(struct call *c, struct address *seed, struct err *err)
 {
     if (seed->is_path || !host_pattern_in_url(flag_string(&c->flags, "ssh-url")))
@@ -206,8 +206,8 @@ static enum rc resolve_hosts(struct call *c, struct err *err)
 static enum rc take_permissions(struct call *c, struct err *err)
 {
     const struct flag_value *given = flag_strings(&c->flags, "permit-remote-open");
-    /* An empty value may come from an unset shell variable. Treat it as "none", because an empty
-     * list would permit all targets. */
+    /* Treat an empty --permit-remote-open as "none". The empty value may come from an unset shell
+     * variable, and an empty list would permit all targets. */
     if (given->changed && given->list_n == 0)
         sshconf_texts_add(&c->opt.permitted, &c->arena, "none");
     for (size_t i = 0; i < given->list_n; i++) {
@@ -233,8 +233,9 @@ static enum rc take_options(struct call *c, struct err *err)
             "-W forwards a single connection and cannot be used with --reconnect or --also");
     if (opt->n_hosts > 1 && !opt->reconnect)
         return err_set(err, RC_INVALID, "--also cannot be used with --reconnect=false");
-    /* When run as ssh, with -f, or with ExitOnForwardFailure, the caller expects an immediate
-     * failure if the host is unreachable. */
+    /* By default, try the first connection only once if moat was invoked as ssh, or if -f or
+     * ExitOnForwardFailure is set. Such callers expect an immediate failure if the host is
+     * unreachable. */
     bool is_awaited = (c->as_ssh || host->background || host->exit_on_forward_failure) &&
                       opt->n_hosts == 1 && !flag_changed(&c->flags, "reconnect");
     opt->first_attempts = host->attempts ? host->attempts : is_awaited || !opt->reconnect;
@@ -304,8 +305,9 @@ static bool redirect(int fd, const char *path, int flags)
 }
 
 /* Called when the tunnel is ready. With -f, detach from the terminal and notify the parent. Also
- * redirect the output to /dev/null, unless it is still needed, for example by a remote command.
- * Otherwise a caller that reads the output until EOF would block until the tunnel exits. */
+ * redirect stdout and stderr to /dev/null, so that a caller that reads them until EOF does not
+ * block until the tunnel exits. A stream stays open if it is still needed, for example by a remote
+ * command. */
 static void on_ready(void *arg)
 {
     const struct call *c = arg;
