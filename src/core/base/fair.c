@@ -5,7 +5,9 @@
 
 #include <stdlib.h>
 
-#define LOOK_AT 64u /* maximum number of flows that fair_excess compares to find the largest */
+/* The maximum number of flows (per-origin queues) that fair_excess compares to find the largest
+ * one. */
+#define LOOK_AT 64u
 
 struct fair_flow {
     uint64_t origin;
@@ -27,8 +29,8 @@ void fair_init(struct fair *f)
         list_init(&f->classes[i]);
 }
 
-/* Set the number of bytes queued in the flow, and move the flow to the list for that size. There is
- * one list per power of two. */
+/* Set the number of bytes queued in the flow, and move the flow to the matching list in f->classes.
+ * List i holds the flows whose size is at least 2^i and less than 2^(i+1). */
 static void resize(struct fair *f, struct fair_flow *flow, size_t bytes)
 {
     list_remove(&flow->in_class);
@@ -80,8 +82,8 @@ struct fair_item *fair_first(struct fair *f)
         struct fair_item *item = CONTAINER_OF(flow->items.next, struct fair_item, link);
         if (flow->credit >= item->size)
             return item;
-        /* The flow's first item is larger than its credit. Add credit, and move the flow to the end
-         * of the round-robin queue. */
+        /* The first item is larger than the number of bytes that the flow may still send (its
+         * credit). Raise the credit, and move the flow to the end of the round-robin queue. */
         flow->credit += FAIR_QUANTUM;
         list_remove(&flow->active);
         list_add_tail(&f->active, &flow->active);

@@ -25,9 +25,9 @@ static size_t size_of_stack(size_t i)
     return SIZE_BASE + i * RECYCLE_SIZE_STEP;
 }
 
-/* Return the marker value that is written at the start of each block cached in `s`. The marker
- * makes double-free detection cheap: recycle_free searches the stack only if the block being freed
- * already starts with it. */
+/* Return the marker that is written at the start of each free block in the stack `s`. The marker
+ * makes double-free detection cheap: recycle_free searches the stack for a block only if that block
+ * already starts with the marker. */
 static uintptr_t mark_of(const struct recycle_stack *s)
 {
     return ~(uintptr_t)s;

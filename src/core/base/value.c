@@ -38,7 +38,7 @@ static enum rc parse_uint(struct slice text, unsigned base, bool underscores, ui
 {
     struct slice s = text;
     base = base ? base : literal_base(&s);
-    /* an underscore may follow only a digit or a base prefix such as 0x */
+    /* Whether an underscore is allowed next: only after a digit or a base prefix such as 0x. */
     bool digit_before = s.n < text.n;
     bool any = false;
     bool over = false;

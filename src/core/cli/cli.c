@@ -109,8 +109,9 @@ static void show_help(const struct cli *cli, const struct command *about)
     cli_print(&text, stdout);
 }
 
-/* Return whether `c` requires a subcommand, so that any other word is an error. Always false when
- * invoked as etcdctl, which prints the help and exits with status 0 in that case. */
+/* Return whether the word after the command `c` must be one of its subcommands. Always false if the
+ * program was invoked as etcdctl, because etcdctl answers an unknown subcommand by printing the
+ * help and exiting with status 0. */
 static bool wants_subcommand(const struct cli *cli, const struct command *c)
 {
     return command_is_parent(cli->program, c) && !cli_is_etcdctl(cli->name);
@@ -195,8 +196,8 @@ bool cli_open(struct cli *cli, int argc, char *const *argv, int *status)
     cli->flags.one_dash = cli->program->one_dash;
     cli->flags.pass_on = cli->command && cli->command->reads == READS_KNOWN;
     enum rc rc = flag_values_parse(&cli->flags, argc, cli->words, &cli->args, &err);
-    /* A word is left where a subcommand was expected. The check above misses it only if it is empty
-     * or follows "--". */
+    /* A subcommand was expected, but there is only an argument. The check above has caught most
+     * such cases, so this argument is either empty or follows "--". */
     if (rc == RC_OK && incomplete && cli->args.n > 0) {
         *status = *cli->args.v[0] ? cli_usage_error(cli, "the command must come before --")
                                   : cli_unknown_command(cli, "");
@@ -222,8 +223,8 @@ int cli_close(struct cli *cli, int status)
     bool flushed = fflush(stdout) == 0;
     if (flushed && !ferror(stdout))
         return status;
-    /* If an earlier write failed instead of this flush, errno may have been overwritten since.
-     * Print errno only if it is a typical write error. */
+    /* If the flush succeeded, the error comes from an earlier write, and errno may have changed
+     * since then. In that case, print errno only if it is a typical write error. */
     if (!flushed || errno == ENOSPC || errno == EDQUOT || errno == EFBIG || errno == EPIPE)
         perror("moat: standard output");
     else

@@ -16,8 +16,8 @@ void environment_name(const struct program *p, const char *option, struct buf *o
         buf_append_u8(out, (uint8_t)(*option == '-' ? '_' : toupper(*option)));
 }
 
-/* Return whether the variable name matches the option, ignoring case. Otherwise a variable typed in
- * lower case would be ignored, and a request could go to the default endpoint by mistake. */
+/* Return whether the variable name matches the option. The match is case-insensitive: if a variable
+ * typed in lower case had no effect, a request could go to the default endpoint by mistake. */
 static bool is_named(struct slice variable, const char *option)
 {
     size_t i = 0;

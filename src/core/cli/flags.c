@@ -59,8 +59,8 @@ static void list_set(struct flag_value *v, const char *text)
     }
 }
 
-/* Parse a value that is not valid in Go's syntax. moat's own parsers accept more spellings, as long
- * as the meaning is unambiguous. */
+/* Parse a value that Go's syntax does not allow, using moat's more lenient parsers. They accept
+ * additional spellings whose meaning is unambiguous. */
 static enum rc read_widely(struct flag_value *v, struct slice text, struct err *err)
 {
     switch (v->flag->type) {
@@ -124,7 +124,9 @@ const char *flag_value_text(const struct flag_value *v, struct arena *arena)
         buf_printf(&text, "%llu", (unsigned long long)v->unsigned_number);
     if (v->flag->type == FLAG_DURATION)
         buf_printf(&text, "%lldns", (long long)v->number);
-    for (size_t i = 0; i < v->list_n; i++) /* an empty last item needs a trailing comma */
+    /* Join the items with commas. If the last item is empty, add a comma after it too, so that
+     * list_set parses the text back to the same list. */
+    for (size_t i = 0; i < v->list_n; i++)
         buf_printf(&text, "%s%s", v->list[i], i + 1 < v->list_n || !*v->list[i] ? "," : "");
     return arena_string(arena, buf_slice(&text));
 }

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #define NAME_WIDTH_MIN 11
-#define COMMANDS_MAX   128 /* per program */
+#define COMMANDS_MAX   128 /* maximum number of commands in a program */
 #define WORD_MAX       32  /* longer command names are never suggested */
 #define NEAR_MAX       2   /* maximum edit distance for suggesting a command */
 

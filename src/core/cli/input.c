@@ -21,8 +21,8 @@ static int next_byte(struct input *in, bool shared)
     return in->at < in->n ? in->bytes[in->at++] : END;
 }
 
-/* Detect the encoding and skip a byte-order mark. If there is no mark, store the bytes already read
- * in `ahead` and return their number. */
+/* Detect the encoding from the byte-order mark, and skip that mark. If the input has no byte-order
+ * mark, store the bytes that were read in `ahead`, and return their number. */
 static size_t detect(struct input *in, bool shared, uint8_t ahead[3])
 {
     static const struct {

@@ -10,8 +10,8 @@
 #include <time.h>
 
 #define DAY_MS INT64_C(86400000)
-/* Tolerance of the check that rejects times in the future, because the user may have rounded up to
- * a whole second. */
+/* A time that must not be in the future may still be this far ahead, because the user may have
+ * rounded it up to a whole second. */
 #define ROUNDING_MS  1000
 #define UTC_TEXT_MAX 64
 

@@ -37,6 +37,6 @@ bool ca_overlap(struct slice trusted, struct slice others)
             found = is_or_has_signed(sk_X509_value(above, i), sk_X509_value(below, k));
     sk_X509_pop_free(above, X509_free);
     sk_X509_pop_free(below, X509_free);
-    ERR_clear_error(); /* a signature mismatch is expected here, not an error */
+    ERR_clear_error(); /* discard OpenSSL's errors for signatures that did not match */
     return found;
 }

@@ -120,8 +120,8 @@ static enum rc load(struct jwt_key *k, const struct jwt_options *opt, struct err
     return rc;
 }
 
-/* Sign and verify a test message. An RSA key that is too short for the method's digest would
- * otherwise make every login fail. */
+/* Check the key by signing and verifying a test message. This detects an RSA key that is too short
+ * for the method's digest, which would make every login fail. */
 static enum rc try_key(const struct jwt_key *k, struct err *err)
 {
     AUTO(buf_fini) struct buf signature = {0};

@@ -64,9 +64,9 @@ int paths_find_rejected(X509_STORE *trusted, const STACK_OF(X509) *path, int use
     return at;
 }
 
-/* Return false if the authority key ID of `x` differs from the subject key ID of `issuer`. Such an
- * issuer is still tried, but later, because a reissued CA certificate may have a new ID for the
- * same key. */
+/* Return false if the authority key ID of `x` differs from the subject key ID of `issuer`. The path
+ * search still tries such an issuer, after the likely ones, because a reissued CA certificate may
+ * have a new ID for the same key. */
 static bool is_likely_issuer(X509 *issuer, X509 *x)
 {
     const ASN1_OCTET_STRING *wanted = X509_get0_authority_key_id(x);
@@ -174,7 +174,8 @@ int paths_validate(STACK_OF(X509) *path, int security_level, int *depth)
 
 bool paths_is_signed(const STACK_OF(X509) *path)
 {
-    /* Start at the trusted end, so that no time is spent on a key that no trusted CA has signed. */
+    /* Verify from the trusted CA down to the leaf. Each public key is then used only after its own
+     * certificate was verified, so no time is spent on an untrusted key. */
     for (int i = sk_X509_num(path) - 1; i > 0; i--) {
         EVP_PKEY *key = X509_get0_pubkey(sk_X509_value(path, i));
         if (!key || X509_verify(sk_X509_value(path, i - 1), key) != 1)

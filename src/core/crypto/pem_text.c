@@ -134,8 +134,8 @@ static void check_stray_line(struct pem_text *t, struct slice line)
     bool end = resembles_marker(line, SLICE_LIT("END"));
     if (has(line, SLICE_LIT("-\0-\0-\0-\0")))
         note(t, FLAW_UTF16);
-    /* a typical DER file starts with these bytes: a SEQUENCE with a two-byte length (X.690) */
     else if (slice_has_prefix(line, SLICE_LIT("\x30\x82")))
+        /* A typical DER file starts with these bytes: a SEQUENCE with a two-byte length (X.690). */
         note(t, FLAW_DER);
     else if (has(line, BEGIN_BASE64))
         note(t, FLAW_BASE64);

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-/* Turn the report's only finding into a message, and free the report. */
+/* Set `err` from the one problem that is recorded in `r`, and free `r`. */
 static enum rc report_finding(struct rule_report *r, const char *note, struct err *err)
 {
     const struct rule_finding *found = &r->v[0];

@@ -140,7 +140,8 @@ static bool is_encrypted(const void *subject, struct rule_values *w)
     return !s->file->key && has_flaw(s, FLAW_ENCRYPTED, w);
 }
 
-/* DER is allowed for a revocation list, because Go, and therefore etcd, accepts it there. */
+/* Return true if the file is DER where PEM is required. A revocation list may be DER, because Go,
+ * and therefore etcd, accepts that. */
 static bool is_der(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;
@@ -255,7 +256,8 @@ static bool has_only_leaves(const void *subject, struct rule_values *w)
     return has_leaf(subject, w);
 }
 
-/* Return true only if all CAs have expired, because old CAs stay in the file during a rotation. */
+/* Return true if all CA certificates in the file have expired. A single expired certificate is not
+ * a problem, because old CAs stay in the file during a rotation. */
 static bool has_expired(const void *subject, struct rule_values *w)
 {
     const struct file_subject *s = subject;

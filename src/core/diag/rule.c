@@ -84,7 +84,7 @@ static char *put_text(char **at, const char *text)
     return copy;
 }
 
-/* One allocation holds the rule and its texts. */
+/* Return a copy of the rule. A single allocation holds the struct and the copied strings. */
 static struct diag_rule *copy_rule(const struct diag_rule *rule)
 {
     const char *cis = rule->cis ? rule->cis : "";

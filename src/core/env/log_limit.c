@@ -18,9 +18,9 @@ uint64_t log_window_due(struct log_window *w, uint64_t now_ns)
 {
     if (window_count(w, now_ns) > 1)
         return 0;
-    /* Only the first event of each time window is logged. Return the number of events since the
-     * last logged one. That equals the previous window's count: its first event was already logged,
-     * but the current event takes its place. */
+    /* This is the first event of its one-second window, so the caller logs it. Return the number of
+     * events since the last log line: the previous window's events, minus the one that was logged,
+     * plus this one. That equals w->previous. */
     return w->previous ? w->previous : 1;
 }
 
@@ -51,8 +51,9 @@ static void report_counts(struct log_limit *r)
                  STR("other users and methods"));
 }
 
-/* Log how often each (user, method) pair repeated its event since the last tick. Forget the pairs
- * with no repeats, so that their next event is logged immediately. */
+/* Timer callback. For each (user, method) pair, log the number of events that were suppressed since
+ * the previous call. Remove the pairs that had none, so that their next event is logged
+ * immediately. */
 static void tick(struct timer *t)
 {
     struct log_limit *r = CONTAINER_OF(t, struct log_limit, tick);

@@ -50,8 +50,8 @@ void metrics_write(const struct metrics *m, struct buf *out)
         metric_family(out, r->name, r->type, r->help);
         if (r->type == METRIC_HISTOGRAM)
             metric_sample_histogram(out, r->name, "", at);
-        /* gauges are signed, because etcd uses the value -1 for "none" */
         else if (r->type == METRIC_GAUGE)
+            /* Gauges are signed, because etcd uses the value -1 for "none". */
             metric_sample_signed(out, r->name, "", *(const int64_t *)at);
         else
             metric_sample(out, r->name, "", *(const uint64_t *)at);

@@ -31,8 +31,9 @@ static int copy_owner_and_mode(int fd, const struct stat *old, enum atomic_file_
         fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
     if (!same_group && errno != EPERM)
         return -1;
-    /* For a secret file, copy the group permissions only if the old file was not accessible to
-     * everyone. Group access was then granted on purpose. */
+    /* A secret file gets no permissions for others. It keeps its group permissions only if the
+     * group is unchanged and the old file gave others no access. Such a mode shows that the group
+     * was given access on purpose. */
     if (kind == ATOMIC_FILE_SECRET)
         mode &= same_group && !(mode & 0007) ? 0660 : 0600;
     return fchmod(fd, mode);

@@ -68,9 +68,9 @@ static enum rc fail(struct err *err, int errnum, const char *verb, const char *p
     return err_set(err, rc, "cannot %s %s: %s; %s", verb, path, reason, advice(rc));
 }
 
-/* For a DISK_UNCACHED file, evict the range [0, end) from the page cache. The kernel evicts a folio
- * (a group of pages) only if it is entirely inside the range, so always start at 0. Pages after
- * `end` stay cached, because a writer may be appending to them. */
+/* For a DISK_UNCACHED file, evict the range [0, end) from the page cache. The range always starts
+ * at 0, because the kernel evicts a folio (a group of pages) only if the whole folio is inside the
+ * range. Pages after `end` stay cached, because a writer may be appending to them. */
 static void drop_if_uncached(struct file *f, uint64_t end)
 {
     if (CONTAINER_OF(f, struct posix_file, file)->uncached)
@@ -215,7 +215,7 @@ static enum rc posix_open(struct disk *d, const char *path, unsigned flags, stru
 {
     (void)d;
     must(!(flags & DISK_EXCLUSIVE) || (flags & DISK_CREATE));
-    /* Without O_NONBLOCK, a named pipe in place of the file would block forever. */
+    /* O_NONBLOCK keeps open() from blocking forever if the path is a named pipe. */
     int how = O_CLOEXEC | (flags & DISK_READ ? O_RDONLY | O_NONBLOCK : O_RDWR);
     how |= flags & DISK_CREATE ? O_CREAT : 0;
     how |= flags & DISK_EXCLUSIVE ? O_EXCL : 0;

@@ -50,7 +50,8 @@ bool journal_send(int fd, enum log_level level, struct slice line)
     buf_printf(&entry, "PRIORITY=%d\n", priority_of(level));
     append_field(&entry, "SYSLOG_IDENTIFIER", slice_str(program_invocation_short_name));
     append_field(&entry, "MESSAGE", slice_of(line.p, line.n - 1));
-    /* The address is given each time, because the journal may have been restarted. */
+    /* Pass the address with each message instead of connecting the socket once, because journald
+     * may have been restarted. */
     return sendto(fd, entry.p, entry.n, MSG_NOSIGNAL, (const struct sockaddr *)&address,
                   sizeof(address)) >= 0;
 }

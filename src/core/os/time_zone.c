@@ -6,8 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Return whether the zone's tzdata file is missing. glibc then reads "Europe/Berlin" as a zone
- * named "Europe" with offset 0. A value with a comma is a POSIX rule, which needs no file. */
+/* Return whether the tzdata file for `zone` is missing. If the file is missing, glibc interprets
+ * "Europe/Berlin" as a zone named "Europe" with offset 0, so test for that result. A `zone` with a
+ * comma is a POSIX TZ rule, which needs no file. */
 static bool is_missing(const char *zone, const struct tm *local)
 {
     return strchr(zone, '/') && strcmp(zone, "Etc/UTC") != 0 && local->tm_gmtoff == 0 &&

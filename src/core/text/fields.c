@@ -99,8 +99,8 @@ static int64_t read_number(struct reader *r)
     struct slice text = json_number(&r->lex);
     bool negative = false;
     uint64_t n = 0;
-    /* The number may be a time. Limit it, so that callers can add several such values without
-     * overflow. */
+    /* Accept only values below INT64_MAX / 4. A value may be a time, and callers must be able to
+     * add several of them without overflow. */
     if (r->lex.failed == RC_OK && json_number_whole(text, &negative, &n) && !negative &&
         n < INT64_MAX / 4)
         return (int64_t)n;

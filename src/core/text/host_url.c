@@ -18,9 +18,9 @@ static enum rc parse_address(struct slice text, struct address *out, struct err 
     struct url_host host = url_split_host(slice_str(both));
     if (ip_is_address(both)) /* an IPv6 address without a port needs no brackets */
         host.name.n = n;
-    /* Text other than ":PORT" follows the closing bracket. Leave the brackets in the host name, so
-     * that the name is rejected later. */
     else if (host.tail.n > 0 && host.tail.p[0] != ':')
+        /* Text other than ":PORT" follows the closing bracket. Leave the brackets in the host name,
+         * so that the name is rejected later. */
         host = (struct url_host){.name = slice_of(both, strcspn(both, ":"))};
     const char *port = both + host.name.n + (host.bracketed ? 2 : 0);
     port += *port == ':';
@@ -43,8 +43,8 @@ enum rc host_url_parse(const char *text, struct arena *arena, struct host_url *o
     char *lower = arena_zalloc(arena, scheme.n + 1);
     for (size_t i = 0; i < scheme.n; i++)
         lower[i] = (char)(scheme.p[i] | (scheme.p[i] >= 'A' && scheme.p[i] <= 'Z' ? 0x20 : 0));
-    /* Pass no delimiters: a slash must not end the user and host part, because a password may
-     * contain one. */
+    /* Pass an empty set of delimiters, so that url_split does not stop at a slash. The password in
+     * "user:password@host" may contain a slash. */
     struct url_parts parts = url_split(rest, "");
     struct host_url url = {.scheme = lower,
                            .user = (const char *)percent_copy(parts.user, arena).p,

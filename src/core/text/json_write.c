@@ -18,9 +18,11 @@ static bool is_plain(uint8_t c)
 
 #define EACH(byte) (UINT64_MAX / 255 * (byte)) /* repeats the byte in all 8 bytes of a uint64_t */
 
-/* Like is_plain, for eight bytes at once, except that DEL counts as plain. A byte that is not plain
- * ends up with its high bit set. Subtracting a space sets that bit for control characters. A
- * special character is first turned into zero by XOR, and subtracting 1 then sets the bit. */
+/* Like is_plain, but for eight bytes at once, and DEL counts as plain. The expression sets the high
+ * bit of each byte that is not plain:
+ * - A non-ASCII byte already has that bit.
+ * - For a control character, subtracting ' ' sets the bit.
+ * - A quote, backslash, &, < or > becomes zero through XOR, and subtracting 1 then sets the bit. */
 static bool are_eight_plain(const uint8_t *p)
 {
     uint64_t v = load_u64(p);
@@ -53,8 +55,9 @@ static void append_ascii(struct buf *out, enum json_dialect dialect, uint8_t c)
         buf_append_u8(out, c);
 }
 
-/* Append the first character of s. The caller handles plain bytes, quotes and backslashes.
- * Returns the number of bytes consumed. */
+/* Append the first character of s, escaped if necessary, and return the number of bytes consumed.
+ * That character is never a plain byte, a quote or a backslash, because the caller handles
+ * those. */
 static size_t append_special(struct buf *out, enum json_dialect dialect, struct slice s)
 {
     size_t n = dialect == JSON_LOG ? 1 : utf8_len(s);
@@ -77,17 +80,17 @@ void json_quote(struct buf *out, enum json_dialect dialect, struct slice s)
         size_t n = 0;
         while (dialect != JSON_LOG && n + 8 <= s.n && are_eight_plain(s.p + n))
             n += 8;
-        /* Fewer than 8 bytes remain. Check them at once by loading the last 8 bytes of the
-         * string. */
+        /* If fewer than 8 bytes remain, check them in one step by testing the last 8 bytes of the
+         * string. That range overlaps bytes that were already checked. */
         if (n > 0 && n + 8 > s.n && are_eight_plain(s.p + s.n - 8))
             n = s.n;
         while (n < s.n && is_plain(s.p[n]))
             n++;
         if (n > 0) {
             buf_append(out, s.p, n < max - out->n ? n : max - out->n);
-            /* Fast path for quotes and backslashes, which are frequent if the string itself
-             * contains JSON. */
         } else if (s.p[0] == '"' || s.p[0] == '\\') {
+            /* A fast path for quotes and backslashes, which are frequent if the string itself
+             * contains JSON. */
             memcpy(buf_extend(out, 2), (const uint8_t[]){'\\', s.p[0]}, 2);
             n = 1;
         } else {

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* Brackets are quoted too, because some shells treat an IPv6 address in brackets as a glob
- * pattern. */
+/* A word that contains square brackets is quoted too, because some shells treat an IPv6 address
+ * such as [::1] as a glob pattern. */
 char *shell_word(const char *word)
 {
     struct buf out = {0};

@@ -2,8 +2,8 @@
 
 #include <time.h>
 
-/* The warning is not needed here: time_text is declared with a format attribute, so the compiler
- * checks each caller's format string. */
+/* Allow a non-literal format string in the strftime call below. time_text is declared with a format
+ * attribute, so the compiler checks each caller's format string instead. */
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 
 const char *time_text(int64_t at_s, const char *format, char *out, size_t size)

@@ -74,8 +74,9 @@ static enum rc encode_other_attribute(const struct pki_item *item, X509_NAME *ou
                            pki_reason());
 }
 
-/* Return true if the subject also has this type of attribute in the generic form "OID=text". As in
- * Go, such an attribute replaces those given by name: "2.5.4.3=x" replaces the common name. */
+/* Return true if the subject specifies the attribute `kind` in the generic form "OID=text". As in
+ * Go, that form overrides the named attribute. For example, "2.5.4.3=x" replaces the common
+ * name. */
 static bool is_given_by_oid(const struct pki_list *subject, unsigned kind)
 {
     bool given = false;
@@ -94,8 +95,8 @@ enum rc pki_encode_name(const struct pki_list *subject, X509_NAME *out, struct e
     for (unsigned kind = 0; kind < PKI_OTHER_ATTRIBUTE; kind++) {
         if (is_given_by_oid(subject, kind))
             continue;
-        /* 0 starts a new RDN. Later attributes of the same kind pass -1, which adds them to that
-         * RDN. */
+        /* Put all attributes of one kind into one relative distinguished name (RDN). OpenSSL starts
+         * a new RDN if `set` is 0, and adds to the previous RDN if `set` is -1. */
         int set = 0;
         for (size_t i = 0; i < subject->n; i++) {
             const char *text = subject->v[i].text;

@@ -32,7 +32,8 @@ enum rc pki_member_issue(const struct pki_issuer *by, const struct pki_key *key,
                      "the issuer certificate has expired, so certificates that it signs would not "
                      "be trusted");
     if (now_s < issuer.life.from_s)
-        /* the issuer is not valid yet, so assume that the local clock is slow */
+        /* The issuer's certificate is not valid yet. Assume that the local clock is behind, and use
+         * the certificate's start time as the current time. */
         now_s = issuer.life.from_s;
     if (rc == RC_OK) {
         pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(name));

@@ -33,8 +33,8 @@ bool pki_path_same(const struct pki_cert *a, const struct pki_cert *b)
     return X509_cmp(pki_x509(a), pki_x509(b)) == 0;
 }
 
-/* Record why a candidate certificate chain was rejected. Only the first reason is kept. The
- * exception is "no issuer", which says little, so any other reason replaces it. */
+/* Record why a candidate certificate chain was rejected. The first reason is kept, unless it is the
+ * vague PKI_PATH_NO_ISSUER, which any more specific reason replaces. */
 static void note(struct walk *w, enum pki_path_result result, const X509_NAME *name,
                  const char *reason)
 {

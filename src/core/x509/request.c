@@ -103,8 +103,9 @@ static const ASN1_ITEM *request_it(void)
     return &item;
 }
 
-/* Create an EC public key from a curve and a point. The key is created directly in the provider
- * that verifies the signature, so the curve is set up only once. */
+/* Create an EC public key from a curve and a point. EVP_PKEY_fromdata creates the key directly in
+ * the OpenSSL provider that later verifies the signature, so OpenSSL sets up the curve only
+ * once. */
 static EVP_PKEY *read_point(const ASN1_OBJECT *curve, const ASN1_BIT_STRING *point)
 {
     char name[CURVE_NAME_MAX];
@@ -142,8 +143,8 @@ static EVP_PKEY *read_usual_key(const struct public_key *from)
 static EVP_PKEY *read_key(const struct public_key *from)
 {
     if (ASN1_STRING_length(from->bits) <= 1)
-        /* A key this short can only be the EC point at infinity (SEC 1 2.3.4). Anyone can forge
-         * signatures for that key. */
+        /* Reject a key of at most one byte. It can only be the EC point at infinity (SEC 1 2.3.4),
+         * for which anyone can forge signatures. */
         return NULL;
     EVP_PKEY *key = read_usual_key(from);
     unsigned char *der = NULL;

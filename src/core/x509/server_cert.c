@@ -3,7 +3,8 @@
 #include "core/x509/member.h"
 
 #define YEAR_S (365 * 86400L)
-/* A renewed certificate is first used this long after its notBefore, to allow for slow clocks. */
+/* Start using a renewed certificate only this long after its notBefore time, so that machines with
+ * slow clocks already accept it. */
 #define DELAY_S 86400
 #define USAGES  (TO(PKI_DIGITAL_SIGNATURE) | TO(PKI_SERVER_AUTH))
 
