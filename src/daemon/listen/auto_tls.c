@@ -11,8 +11,8 @@
 
 #define YEAR_S (365 * 86400LL)
 
-/* The member's own intermediate CA (its "issuer"), which signs the generated certificate. All
- * fields are zero if that certificate is self-signed. */
+/* The member's own intermediate CA (its "issuer"), which signs the automatically generated TLS
+ * certificate. All fields are zero if the TLS certificate is self-signed instead. */
 struct signer {
     struct buf pem; /* the issuer's certificate chain, which is sent to peers */
     struct pki_cert *cert;
@@ -54,9 +54,9 @@ static void signer_fini(struct signer *by)
 }
 
 /* Return true if the certificate needs no renewal yet. A certificate signed by the member's
- * intermediate CA is renewed long before it expires, with two exceptions. If the CA expires at the
- * same time, a renewal gains nothing. If the CA is not valid yet, the local clock is probably
- * wrong. */
+ * intermediate CA is normally renewed long before it expires. It is not renewed early in two cases:
+ * - The CA expires at the same time as the certificate, so a new one would last no longer.
+ * - The CA is not valid yet, so the local clock is probably wrong. */
 static bool lasts(const struct pki_template *t, const struct signer *by, int64_t now_s)
 {
     if (!by->cert)
@@ -103,9 +103,10 @@ static enum rc sign_itself(const struct auto_tls_options *opt, const struct pki_
 }
 
 /* Return the existing private key for a renewed peer certificate, or NULL if a new key is needed.
- * The key is normally reused, because other members may have pinned it (--peer-identity=tofu). It
- * is replaced if the key of the member's intermediate CA has changed. That change may follow a
- * theft, and both keys are stored on the same machine. */
+ * The key is normally reused, because other members may have pinned it (--peer-identity=tofu).
+ *
+ * A new key is needed if the member's intermediate CA has a new key. The old CA key may have been
+ * stolen, and the peer key was stored on the same machine. */
 static struct pki_key *key_to_keep(const struct auto_tls *s, const struct auto_tls_options *opt,
                                    const struct signer *by, struct slice old_chain)
 {

@@ -55,8 +55,8 @@ static void deferred_close(struct layer *l, enum rc why)
     free(d);
 }
 
-/* Pass the end of input to the next protocol layer. No received bytes are waiting to be passed on:
- * while any are buffered, the connection is not read, so its end cannot be detected. */
+/* Pass the end of input to the next protocol layer. The buffer of received bytes is always empty
+ * here: the connection is read, and its end detected, only while that buffer is empty. */
 static void deferred_ended(struct layer *l)
 {
     struct deferred *d = of(l);

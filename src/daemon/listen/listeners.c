@@ -38,9 +38,9 @@ static enum rc make_spec(enum listeners_role role, const char *flag, const struc
     return RC_OK;
 }
 
-/* Return true if a listener with the role `that` serves everything that `role` needs. Equal roles
- * do. A metrics URL can also share the listener for HTTP clients. That listener has the role
- * LISTENERS_CLIENT_HTTP if `apart` is set, and LISTENERS_CLIENT otherwise. */
+/* Return true if a listener with the role `that` can also serve a URL with the role `role`. It can
+ * if the roles are equal. In addition, the listener for HTTP clients can serve a metrics URL. That
+ * listener has the role LISTENERS_CLIENT_HTTP if `apart` is set, and LISTENERS_CLIENT if not. */
 static bool finds_all(enum listeners_role role, enum listeners_role that, bool apart)
 {
     return role == that || (role == LISTENERS_METRICS &&

@@ -219,7 +219,8 @@ static void adopt_own(struct tls_config *s, struct tls_config_scan *scan)
         warn_not_renewed(s, &scan->own_err);
     if (failed != s->renewal_failed) {
         s->renewal_failed = failed;
-        /* While renewal fails, report the expiry of the certificate instead of its CA's. */
+        /* While renewal fails, warnings and metrics use the generated certificate's own expiry.
+         * While it works, they use the expiry of the CA that signs the certificate. */
         record_expiry(s);
     }
 }
@@ -441,8 +442,8 @@ enum rc tls_config_open(struct tls_config *s, struct io_loop *loop,
     }
     if (!*s->cert)
         return RC_OK;
-    /* Load before checking permissions: if the two paths were swapped, the world-readable "key" is
-     * really the certificate. */
+    /* Load the files before checking the key's permissions. If the operator swapped the certificate
+     * and key paths, a complaint about a world-readable key would be misleading. */
     enum rc rc = load(s, err);
     return rc == RC_OK ? check_mode(s, s->key, err) : rc;
 }
@@ -458,8 +459,8 @@ enum rc tls_config_begin(struct tls_config *s, struct err *err)
     s->renewal_failed = rc != RC_OK;
     if (s->renewal_failed && !s->own.usable)
         return err_set(err, rc, "%s", why.text);
-    /* Continue with the old certificate, which is still valid. The disk may be full, or the
-     * operator may still be copying the CA's files. */
+    /* If renewal failed, warn and continue with the old certificate, which is still valid. The
+     * cause may be a full disk, or an operator who is still copying the CA's files. */
     if (s->renewal_failed)
         warn_not_renewed(s, &why);
     if (s->issuer && !s->opt.peers)

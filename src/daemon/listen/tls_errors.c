@@ -116,7 +116,8 @@ static void name_flag(const struct tls_errors *r, enum tls_fault fault, char out
     const char *end = fault != TLS_FAULT_NOT_ALLOWED ? ""
                       : r->rules->name_count > 0     ? "-cn"
                                                      : "-hostname";
-    /* A trusted CA file alone also makes the server require a client certificate. */
+    /* Without --client-cert-auth, it is --trusted-ca-file that makes the server require a client
+     * certificate. The same holds for the --peer- flags. */
     bool by_ca = fault == TLS_FAULT_NO_CERTIFICATE && !r->rules->ask;
     if (fault == TLS_FAULT_CIPHER && r->suites)
         snprintf(out, 64, "%s", r->suites);

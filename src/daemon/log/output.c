@@ -29,7 +29,7 @@ struct log_output {
     pthread_mutex_t mutex; /* protects the fields below; never held during a write */
     pthread_cond_t changed;
     struct buf queue;  /* for each line: u8 level, u32 length, text */
-    uint64_t overflow; /* lines that were dropped after those in the queue */
+    uint64_t overflow; /* number of lines dropped since the last line in `queue` */
     bool closing;
 };
 
