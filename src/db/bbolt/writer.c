@@ -179,7 +179,8 @@ static void add_child(struct bbolt_writer *w, struct tree *t, unsigned height, s
     struct level *l = &t->levels[height];
     if (t->height < height)
         t->height = height;
-    /* A branch needs at least two children, or the tree would never narrow to one root. */
+    /* Start a new page only if this one already has two children. With one child per branch page,
+     * the tree would never narrow to a single root. */
     if (l->n > 1 && !fits(l, key.n)) {
         uint64_t id = write_page(w, l, false);
         add_child(w, t, height + 1, buf_slice(&l->first), id);

@@ -15,8 +15,8 @@ struct run {
      * an append needs no search. Any other operation closes it. */
     MDB_cursor *cursor;
     enum table table;
-    /* each table as of the last commit; its digest (a checksum of all rows) also includes this
-     * batch */
+    /* Each table as of the last commit. Only the digests (a checksum of all rows of a table) are
+     * newer: they also include this batch's changes. */
     struct btree trees[TABLE_COUNT];
 };
 

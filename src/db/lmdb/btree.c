@@ -131,8 +131,8 @@ static enum rc descend_edge(struct btree_cursor *c, unsigned level, bool last)
     return rc;
 }
 
-/* Validate the row before the cursor. A damaged key in that row or in a branch page could have made
- * the search skip rows. */
+/* After a search, validate the row before the cursor. This detects a search that skipped rows
+ * because of a damaged key, either in that row or in a branch page. */
 static enum rc check_previous(const struct btree_cursor *from)
 {
     struct btree_cursor c = *from;

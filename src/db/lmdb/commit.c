@@ -62,10 +62,10 @@ enum rc commit_hold(struct store *s, MDB_txn **txn, struct commit *out)
     return rc;
 }
 
-/* Validate the page count in the header of a large value, because LMDB trusts the count when it
- * frees the value. The count may exceed what the value needs if the value was replaced within one
- * transaction. Such a count is accepted if the counts of all rows add up to the total that LMDB
- * recorded for the table. */
+/* Validate the number of overflow pages in a large value's header, because LMDB trusts that number
+ * when it frees the value. A value that was replaced within one transaction may have more pages
+ * than it needs. If the number is that high, accept it only if the overflow pages of all rows add
+ * up to LMDB's total for the table. */
 static enum rc check_run(const struct btree *t, const struct page_row *row)
 {
     struct btree_cursor c;
@@ -109,8 +109,8 @@ enum rc commit_sum_free_list(const struct commit *last, uint32_t *crc)
  * work can be skipped. */
 struct visited {
     uint64_t leaf; /* the last leaf whose siblings were checked */
-    /* The last leaf page and (in the next field) the last value page that were passed to
-     * map_retire, each divided by RETIRE_PAGES. */
+    /* The last groups of RETIRE_PAGES pages that were passed to map_retire, one for leaf pages and
+     * one for the pages of large values. Each is stored as page number / RETIRE_PAGES. */
     uint64_t retired_leaf;
     uint64_t retired_value;
 };

@@ -19,7 +19,7 @@
 
 #define PAGE_BYTES_MIN 512u
 #define PAGES_SEARCHED 1024u
-/* more than any real file has; prevents overflow of byte offsets */
+/* Limit on a file's page count, so that byte offsets cannot overflow. No real file reaches it. */
 #define PAGES_MAX (1ull << 47)
 
 static bool has_u32(int fd, uint64_t at, uint32_t value)

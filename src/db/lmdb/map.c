@@ -15,7 +15,8 @@
 uint8_t *map_base(void *row, uint32_t page_bytes)
 {
     must(page_bytes > 0 && (page_bytes & (page_bytes - 1)) == 0);
-    /* The map is aligned only to the machine's pages, which may be smaller than the file's. */
+    /* Round `row` up to find the end of its database page. The mapping is aligned only to the
+     * machine's page size, which may be smaller than page_bytes. */
     uint32_t alignment = page_bytes < MAP_PAGE_BYTES_MIN ? page_bytes : MAP_PAGE_BYTES_MIN;
     uint8_t *end = (uint8_t *)row + (alignment - (uintptr_t)row % alignment);
     uint8_t *page = end - page_bytes;

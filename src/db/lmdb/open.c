@@ -59,9 +59,10 @@ static enum rc open_locked(struct store *s, const char *path, int flags, struct 
 }
 
 /* Open and verify the file. Then release the disk space that an earlier process preallocated beyond
- * its end; open_room allocates it again later. On a full disk, this leaves space for the other
- * files that startup creates. Also, XFS counts preallocated blocks only when they are newly
- * allocated. */
+ * the end of the file; open_room allocates it again later. There are two reasons to release it:
+ *
+ * - On a full disk, startup needs space to create other files.
+ * - XFS counts preallocated blocks only when they are newly allocated. */
 static enum rc open_file(struct store *s, const struct store_options *opt, struct err *err)
 {
     struct stat st;
@@ -122,7 +123,8 @@ static int try_map(struct store *s, const char *path, uint64_t bytes)
     if (!code)
         /* + 1 for the metadata table, TABLE_OWN */
         code = mdb_env_set_maxdbs(s->env, TABLE_COUNT + 1);
-    /* The extra reader is count_txn, which reads the page counts after each commit. */
+    /* One extra reader slot is for s->count_txn, the transaction that reads the page counts after
+     * each commit. */
     if (!code)
         code = mdb_env_set_maxreaders(s->env, STORE_VIEWS_MAX + 1);
     unsigned sync = s->bulk_load ? MDB_NOSYNC : MDB_NOMETASYNC;
@@ -474,13 +476,15 @@ void store_renamed(struct storage *storage, const char *path)
     AUTO(mem_free_at) char *from = mem_printf("%s-lock", s->path);
     AUTO(mem_free_at) char *to = mem_printf("%s-lock", path);
     must(!s->former_path);
-    /* a failure is harmless: the lock file only keeps LMDB's tools from opening the database */
+    /* Ignore a failure: the lock file's only purpose is to keep LMDB's tools out of the
+     * database. */
     (void)rename(from, to);
     s->former_path = atomic_exchange(&s->path, mem_strdup(path));
 }
 
-/* The shared library may have been replaced since the build. LMDB 1.0 and its prereleases (0.9.90)
- * have another file format, and would report an intact database as invalid. */
+/* Check the version of the LMDB shared library, which may have been replaced since the build. LMDB
+ * 1.0 and its prereleases (0.9.90) use a different file format, and would report an intact database
+ * as invalid. */
 static enum rc check_library(const struct store *s, struct err *err)
 {
     int major;

@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Row checksums include the table's name. The checksums in this file use this string instead. */
+/* The checksum of an ordinary row also covers the name of its table. The checksums of packs and of
+ * references to them (pack.h) cover this string instead. */
 #define SEAL "pack"
 /* Layout of a reference: a row that points to a value inside a pack (pack.h). It begins with a zero
  * byte, which distinguishes it from an encoded KeyValue. */

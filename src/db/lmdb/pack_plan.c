@@ -38,9 +38,10 @@ struct candidate {
     bool superseded; /* the batch has a later revision of the same key */
 };
 
-/* Mark each value whose key is written again later in the same batch. The next compaction deletes
- * these values, and deleting a value from a pack (pack.h) means moving the rest of that pack. So
- * marked values get packs of their own. The mark is only a hint, so hash collisions are ignored. */
+/* Set `superseded` for each value whose key is written again later in the same batch. The next
+ * compaction deletes these values, so they are kept in separate packs (rows that hold several
+ * values, see pack.h). In a mixed pack, deleting them would force the other values to move. The
+ * flag is only a hint, so hash collisions are ignored. */
 static void mark_superseded(struct candidate *v, size_t n)
 {
     size_t slots = SLOTS_PER_KEY * n + 1;

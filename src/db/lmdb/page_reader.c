@@ -29,7 +29,8 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     w->at = at - at % BLOCK_BYTES;
     w->data.n = 0;
     ssize_t got = pread(r->fd, p, n, (off_t)w->at);
-    /* turn O_DIRECT off: the file system needs a different alignment */
+    /* EINVAL means that the file system needs a different alignment for O_DIRECT, so turn O_DIRECT
+     * off. */
     if (got < 0 && errno == EINVAL)
         (void)fcntl(r->fd, F_SETFL, 0);
     /* A read error may come from a bad sector that the caller does not need, so retry with only the
@@ -47,8 +48,9 @@ static enum rc fill(struct page_reader *r, struct page_window *w, uint64_t at, s
     return RC_OK;
 }
 
-/* Find a cached part of the file that contains offset `at`, or ends shortly before it. A part
- * matches if `at` is within (times * its length + more) bytes of its start. */
+/* Find a read buffer that contains the file offset `at`, or ends shortly before it. `times` and
+ * `more` set the allowed distance: `at` must be less than (times * buffer length + more) bytes
+ * after the buffer's start. */
 static struct page_window *find(struct page_reader *r, uint64_t at, size_t times, size_t more)
 {
     for (struct page_window *w = r->windows; w < r->windows + ARRAY_LEN(r->windows); w++)

@@ -42,15 +42,17 @@ enum rc holes_mark(const struct commit *c, uint64_t kept, uint8_t *marks)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Mark the free pages whose disk blocks can be released. A page freed by transaction T is still
- * part of the data as of earlier transactions. It can be released once no reader and no header page
- * refers to a transaction before T.
+/* Set a bit in `marks` for each free page whose disk blocks can be released. A page that
+ * transaction T freed is still needed to read any earlier transaction. It can be released once all
+ * readers and both header pages refer to T or later.
  *
- * LMDB is stricter, and also waits for readers of T itself. That would not work here: the event
- * loop reads T until the next commit, which may take long on an idle server. */
+ * LMDB's own rule for reusing a page is stricter: it also waits for the readers of T. That would
+ * not work here, because the event loop reads T until the next commit, and an idle server may not
+ * commit for a long time. */
 static enum rc mark_free(struct store *s, uint8_t *marks)
 {
-    /* Keep the pages that were freed by this transaction or a later one. */
+    /* Pages freed by transaction `kept` or later are not released. `kept` starts as the last
+     * commit, and note_reader lowers it if an older reader needs more pages. */
     uint64_t kept = s->base.tables.header.txn;
     if (mdb_reader_list(s->env, note_reader, &kept) < 0)
         return RC_IO;

@@ -61,8 +61,8 @@ size_t read_ahead_scan(const struct btree *t, int fd, struct slice from, size_t 
     struct extent e = {.tree = t, .fd = fd};
     struct btree_cursor c;
     struct page_row row;
-    /* The loop below blocks on the leaves that it visits, so visit only the first half. The rest
-     * arrive from disk while the caller scans. */
+    /* Request the leaf pages, but visit only the first half of them below, because each visit waits
+     * for the disk. The second half arrives while the caller scans. */
     size_t leaves = request_leaves(&e, from, ahead) / 2;
     size_t rows = 0;
     size_t bytes = 0;

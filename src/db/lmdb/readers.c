@@ -54,8 +54,8 @@ static int guard_open(const char *table, int *guard)
 }
 
 /* Create an in-memory file for LMDB's reader table, and write its path, /proc/self/fd/N, to `name`.
- * N is high so that other processes have no such descriptor. If another LMDB program followed this
- * path, it would otherwise overwrite one of its own open files. */
+ * Another LMDB program could follow a symlink to this path, and would then overwrite its own open
+ * file N. N is therefore a high number that other processes are unlikely to use. */
 static int memory_open(char *name, size_t n)
 {
     long last = sysconf(_SC_OPEN_MAX) - 1;

@@ -67,7 +67,8 @@ static void find_commit(struct search *s, struct remains *r, uint32_t page_bytes
     r->outdated |= h[newer].txn - h[!newer].txn > 1;
     for (unsigned i = 0; i < HEADER_PAGES; i++) {
         struct dbfile_header *header = &h[i ^ newer];
-        bool sane = header->last_page < r->copy_bytes; /* limits the size of the bitmap */
+        /* A damaged last_page must not cause a huge allocation for the bitmap of free pages. */
+        bool sane = header->last_page < r->copy_bytes;
         header->page_bytes = page_bytes;
         bool has_tables = record_is_valid(&header->tables, TREE_TABLES, header->last_page) &&
                           tables_load(&c->file, header, &c->tables) == RC_OK &&
@@ -197,9 +198,9 @@ static size_t sort_rows(struct buf *list)
     return kept;
 }
 
-/* Scan the file for packs (rows that hold several values, see pack.h) by their headers. Otherwise,
- * damage to the leaf entry that points to a pack would lose all of its values. A pack found this
- * way has no known size, but each value has its own checksum. */
+/* Scan the file for packs (rows that hold several values, see pack.h), recognizing them by their
+ * headers. This saves a pack's values even if the leaf entry that points to the pack is damaged.
+ * The size of a pack found this way is unknown, but each value has its own checksum. */
 static void search_packs(const struct search *s, struct arena *arena, struct buf *packs)
 {
     const struct btree *file = &s->commit.file;
@@ -272,9 +273,9 @@ static void find_rows(struct search *s, struct remaining_table *t)
         buf_clear(&s->rows);
         buf_clear(&s->packs);
     }
-    /* If the table is damaged, scan the file's pages for its rows. Without the free list, that scan
-     * also finds deleted rows, which could bring back a removed user or permission. So in that
-     * case, scan only for table `key`. */
+    /* If the table is damaged, scan the file's pages for its rows. If the free list is unreadable
+     * too, only table `key` is scanned. The scan then also finds deleted rows, and in other tables
+     * these could bring back a removed user or permission. */
     if (t->damaged && (s->free || s->table == TABLE_KEY))
         search_pages(s);
     if (s->table == TABLE_KEY)
@@ -316,8 +317,8 @@ static enum rc read_open_file(int fd, const char *path, const char *scratch, str
         return err_set(err, rc, "%s is not a moat database, so --salvage cannot read it", path);
     if (rc == RC_VERSION)
         return err_set(err, rc, "%s", why.text);
-    /* If verification failed but no table turns out to be damaged, the tables that are read may be
-     * intact but belong to an earlier commit. */
+    /* `unexplained` stays set if verification failed, but no table is found damaged below. The
+     * tables may then belong to an earlier commit, so the result is flagged as outdated. */
     bool unexplained = rc != RC_OK;
     rc = map_copy(fd, scratch, r);
     if (rc != RC_OK)

@@ -42,9 +42,10 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
     must(r->max > 0 && r->ahead > 0);
     if (r->end < used)
         r->end = used;
-    /* Grow the reserve (r->ahead >> shift) until it is at least 2 * (live data + need), or has its
-     * full size. Deleting all keys can need as much space as the keys occupy, and the next commit
-     * may be as large as this one. */
+    /* The reserve is the disk space to preallocate, r->ahead >> shift bytes. Double it until it
+     * reaches 2 * (live data + need) or its full size. It must be that large because deleting all
+     * keys can need as much space as the keys occupy, and the next commit may need as much as this
+     * one. */
     unsigned shift = r->shift;
     while (shift > 0 && r->ahead >> shift < 2 * (used - min_u64(used, free + r->holes) + need))
         shift--;
@@ -57,14 +58,15 @@ enum rc reserve_ensure(struct reserve *r, uint64_t used, uint64_t free, uint64_t
                                                     : reserve_grow(r, to);
     if (rc != RC_OK && rc != RC_NO_SPACE)
         return rc;
-    /* `hand` is the space that is preallocated beyond the end of the file. Free pages inside the
-     * file can make up for part of a shortage. They cannot replace all of `hand`, because a large
-     * value needs adjacent pages. */
+    /* `hand` is the space that is preallocated beyond the end of the file. If it is too small, free
+     * pages inside the file also count as available. But `hand` itself must be at least a quarter
+     * of the reserve, because a large value needs adjacent pages. */
     uint64_t hand = r->end - used;
     r->tight = rc == RC_NO_SPACE && r->end < wanted;
-    /* A small database counts as full only below three quarters of its reserve. After a delete and
-     * a compaction, the delete's tombstones remain until there has been another write. If they kept
-     * the database full, that write would be refused. */
+    /* A small database (shift > 0) counts as full only if less than three quarters of its reserve
+     * is available. This margin lets it recover after a delete and a compaction. The delete's
+     * tombstones take up space until there has been another write, and a full database would refuse
+     * that write. */
     uint64_t least = shift > 0 ? ahead - ahead / 4 : ahead;
     r->low = r->tight && (hand < ahead / 4 || hand + free < need + least);
     if (!r->tight)

@@ -6,8 +6,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define GROUPS 65536u /* this many page_group entries take 1 MB, and describe 16 GiB of the file   \
-                       */
+/* Number of page_group entries. They take 1 MB of memory, and describe 16 GiB of the file. */
+#define GROUPS 65536u
 
 struct page_group {
     uint64_t present; /* one bit for each of MAP_GROUP_PAGES pages */
@@ -50,8 +50,9 @@ static bool has_page(struct residency *r, const struct map *m, uint64_t page, ui
     r->queries++;
     if (g->number != number || g->epoch != r->epoch)
         *g = (struct page_group){.number = (uint32_t)number, .epoch = r->epoch};
-    /* If a page was recently found not to be in memory, cached answers will expire soon. Then ask
-     * the kernel only about the pages that are needed, not the whole group. */
+    /* Normally, ask the kernel about the whole group of pages and cache the answer. But if a page
+     * was recently missing from memory, the cache will expire soon, so ask only about the pages
+     * that are needed. */
     bool narrow = r->missed || r->missed_before;
     uint64_t first = narrow ? page : number * MAP_GROUP_PAGES;
     uint64_t end = (number + 1) * MAP_GROUP_PAGES;

@@ -50,9 +50,10 @@ static int txn_commit_code(struct store *s, MDB_txn *txn)
 static enum rc txn_commit(struct store *s, MDB_txn *txn)
 {
     enum rc rc = store_rc(txn_commit_code(s, txn));
-    /* Find out whether LMDB's write or its sync ran out of space. A failed write changed nothing,
-     * but a failed sync may also have lost the previous commit. Linux reports a sync error once to
-     * each open file, so fdatasync on a separate descriptor fails only in the second case. */
+    /* If the disk is full, find out whether LMDB's write or its sync failed. A failed write changed
+     * nothing. A failed sync may also have lost the previous commit, so it is returned as RC_IO.
+     * Linux reports a sync error once to each open file, so fdatasync on our own descriptor fails
+     * only if LMDB's sync failed. */
     if (rc == RC_NO_SPACE && (fault_hit(s->faults, "store.resync") || fdatasync(s->fd)))
         return RC_IO;
     return rc;
@@ -74,7 +75,8 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
                             bool *unwritten)
 {
     MDB_txn *txn;
-    /* LMDB cannot commit until the environment is reopened. */
+    /* After a header page could not be written (s->ended), LMDB cannot commit until its environment
+     * is reopened. */
     if (atomic_load(&s->ended))
         return RC_NO_SPACE;
     enum rc rc = commit_check_ops(s, ops, n);
@@ -98,9 +100,10 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
 }
 
 /* Return true if there is enough disk space to write packs (rows that combine several values, see
- * pack.h). A pack needs adjacent pages, so it may use up preallocated space even while scattered
- * pages are free. New packs must leave half of that space. Rewriting packs after a delete (`moves`)
- * frees space, so it needs to leave only an eighth. */
+ * pack.h). A pack needs adjacent pages, so it may consume the file's preallocated space even while
+ * scattered pages are free. New packs must leave half of the preallocated space unused. Packs that
+ * are rewritten after a delete (`moves`) must leave only an eighth, because the rewrite frees
+ * space. */
 static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)
 {
     return (!moves && s->free_bytes < need) ||
@@ -145,9 +148,9 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
     if (n == 0)
         return RC_OK;
     store_lock(&s->commit_lock);
-    /* An import (bulk_load) may always combine values into packs, whatever the cluster's feature
-     * level. Otherwise, data that fit within the quota because of packing could exceed it after a
-     * restore. */
+    /* An import (bulk_load) may always combine values into packs (pack.h), whatever the cluster's
+     * feature level. The data may have fit within the quota only because it was packed, and must
+     * still fit after a restore. */
     bool may_pack = batch_format(s, ops, n) >= STORE_FORMAT_PACKS || s->bulk_load;
     bool released = false;
     enum rc rc = plan_and_commit(s, ops, n, may_pack, &released);
@@ -305,9 +308,9 @@ static void store_refresh(struct storage *base)
     struct store *s = store_of(base);
     if (atomic_load(&s->ended))
         revive(s);
-    /* Do not renew the read transaction of an unusable environment. If the environment has not been
-     * reopened yet, the old transaction still shows the last commit. If reopening failed, s->view
-     * is NULL. */
+    /* If the LMDB environment is unusable, do not renew the read transaction. There are two cases.
+     * Either the environment is not reopened yet, and the old transaction still shows the last
+     * commit. Or reopening failed, and s->view is NULL. */
     if (atomic_load(&s->ended) || !s->view)
         return;
     finish_reads();

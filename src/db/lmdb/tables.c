@@ -141,9 +141,10 @@ enum rc tables_check(const struct tables *t, const struct btree *file, const cha
 {
     if (t->header.txn == 0) /* the creation of the file was interrupted */
         return RC_OK;
-    /* If moat's main tables are missing, decide whether the file is damaged or belongs to another
-     * program. It belongs to another program if it has data in an unknown table, or too few tables.
-     * A list of tables that was overwritten by another page does not name any table. */
+    /* If moat's main tables are missing, the file either is damaged or belongs to another program.
+     * Assume another program if the file has data in an unknown table, or too few tables. A list of
+     * tables that was overwritten by another page is not mistaken for that, because it names no
+     * table at all. */
     if (!has_table(t, OWN_TREE) && !has_table(t, TABLE_AUTH_ROLE) &&
         (t->unknown[0] || t->header.tables.rows < TABLE_COUNT))
         return err_set(err, RC_FOREIGN,

@@ -16,8 +16,9 @@
 #define SMALL_TABLE_PAGES 1024u
 
 struct storage_check {
-    struct store *store;       /* NULL when verifying a file that is not open as a store */
-    struct storage_view *view; /* set only if the check owns the view */
+    struct store *store; /* NULL when verifying a file that is not open as a store */
+    /* read transaction to close with the check; NULL if the caller owns it. */
+    struct storage_view *view;
     bool all;
     struct page_reader reader;
     struct btree file;
@@ -26,7 +27,9 @@ struct storage_check {
     uint8_t *marks; /* bitmap of the pages seen so far, used or free */
     uint64_t free_pages;
 
-    unsigned trees_left; /* counts down, so that table `key` is the last */
+    /* Trees that remain to be verified. They are visited in descending order, so that table `key`
+     * comes last. */
+    unsigned trees_left;
     bool in_tree;
     struct btree tree;
     struct btree_cursor cursor;
@@ -114,9 +117,9 @@ static enum rc report_truncation(struct storage_check *c)
 static enum rc check_free_totals(struct storage_check *c)
 {
     const struct dbfile_header *h = &c->tables.header;
-    /* LMDB never writes a page that one transaction both adds at the end of the file and frees. So
-     * an intact file may be shorter than its header says, provided that all missing pages are
-     * free. */
+    /* An intact file may be shorter than its header says, provided that all missing pages are free.
+     * This happens when a transaction allocates a page at the end of the file and frees it again:
+     * LMDB never writes such a page. */
     for (uint64_t page = c->file_bytes / h->page_bytes; page <= h->last_page; page++)
         if (!page_is_marked(c->marks, page))
             return report_truncation(c);
@@ -171,8 +174,9 @@ static enum rc begin(struct storage_check *c, const struct dbfile_header *header
     c->file = (struct btree){
         .storage = c->reader.storage, .reader = &c->reader, .pages = header->last_page + 1};
     c->tables.header = *header;
-    /* Reject an absurd page count before allocating a bitmap for it. A valid file has more bytes
-     * than pages, because even a page that was never written takes up bytes in the free list. */
+    /* Reject an impossible page count before allocating a bitmap for it. Each page accounts for at
+     * least one byte of a valid file: even a page that was never written has an entry in the free
+     * list. */
     if (header->last_page > c->file_bytes)
         return report_truncation(c);
     c->marks = mem_zalloc((size_t)(c->file.pages / 8 + 1));
@@ -250,8 +254,9 @@ enum rc verify_open(struct storage *storage, struct storage_check **out)
     struct storage_view *view = store_ops.view_open(storage);
     if (!view)
         return storage_damage(storage) ? RC_CORRUPT : RC_LIMIT;
-    /* Open the file again with O_DIRECT, to read from the disk without using the page cache. Open
-     * it through the descriptor, because the store's path may already name a received snapshot. */
+    /* Open the file again with O_DIRECT, to read from the disk instead of the page cache. Use
+     * /proc/self/fd, because a snapshot from another member may already have replaced the file at
+     * the store's path. */
     AUTO(mem_free_at) char *path = mem_printf("/proc/self/fd/%d", view->store->fd);
     int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
     enum rc rc = open_check(view, fd >= 0 ? fd : view->store->fd, out);

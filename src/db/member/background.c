@@ -106,9 +106,9 @@ static void confirmed_for_lessor(struct member_read *r, enum rc rc)
     lessor_confirmed(state_lessor(r->member->state), rc == RC_OK);
 }
 
-/* Before any lease expires, wait for a linearizable read. Each pending lease renewal also waits for
- * such a read, and reads finish in order. Renewals that have already arrived are therefore handled
- * before the expiry. */
+/* Start the linearizable read that must finish before any lease expires. Each pending lease renewal
+ * also waits for such a read, and reads finish in order. So the renewals that have already arrived
+ * are handled before the expiry. */
 static void confirm_for_lessor(void *arg)
 {
     struct member *m = arg;

@@ -10,8 +10,8 @@
 
 #include <stdlib.h>
 
-/* Make room in the full table of peers (a peer may claim any ID). Forget the non-member that has
- * been silent longest, and return its entry. Returns NULL if all peers are members. */
+/* Free an entry in the full table of peers, which can fill up because a peer may claim any ID.
+ * Forget and return the non-member that has been silent longest, or NULL if all are members. */
 static struct contact *evict(struct conflict *c)
 {
     struct contact *oldest = NULL;
@@ -66,7 +66,7 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
-    if (c->member->opt.repairs) { /* the damaged database held the history, so report none */
+    if (c->member->opt.repairs) { /* report no Raft history: it was in the damaged database */
         out->unused = true;
         return;
     }
@@ -138,9 +138,9 @@ static bool is_outsider(const struct member *m, uint64_t id)
     return member_has_left(m, id) || (m->serving.all && !is_listed(m, id));
 }
 
-/* Record the peer's current process start and the highest log index known to be on its disk, to
- * detect later data loss (runs.h). A leader also uses the peer's match index, but only up to the
- * commit index, because a later leader may remove uncommitted entries. */
+/* Record the peer's current process start and the highest log index known to be on its disk. If the
+ * peer later lacks either, it has lost data (runs.h). A leader also uses the peer's match index,
+ * but only up to the commit index, because a later leader may remove uncommitted entries. */
 static void note_sighting(struct conflict *c, const struct contact *p)
 {
     const struct consensus *q = c->member->consensus;
@@ -149,8 +149,8 @@ static void note_sighting(struct conflict *c, const struct contact *p)
         is_outsider(c->member, p->id))
         return;
     struct sighting was = runs_sighting(&c->runs.now, p->id);
-    /* A repair has no member list, so a peer that was never seen before could be a removed
-     * member. */
+    /* While this member repairs its database, it has no member list. Ignore a peer that it has
+     * never seen before, which could be a removed member. */
     if (c->member->opt.repairs && was.number == 0)
         return;
     uint64_t match = consensus_match(q, p->id);
@@ -181,14 +181,14 @@ static bool has_unsaved_sightings(const struct conflict *c)
 static bool has_seen_more(const struct conflict *c, const struct contact *p)
 {
     bool member = state_members(c->member->state)->n == 0 || is_listed(c->member, p->id);
-    if (c->member->opt.repairs) /* no member list, so believe only peers seen before */
+    if (c->member->opt.repairs) /* the member list is lost, so trust only peers seen before */
         member = !p->lost && runs_sighting(&c->runs.now, p->id).number != 0;
     return member && p->reported && !run_list_contains(&c->runs.durable.own, p->report.seen);
 }
 
 /* Return true if this member was restored from a snapshot, but the peer is from the old cluster.
- * moat 0.2 stores no history ID that would show this. The sign is that the peer remembers this
- * member, which has never seen the peer. Taking that for data loss would stop a restored quorum. */
+ * moat 0.2 has no history ID to compare, so test whether the peer remembers this member, which has
+ * never seen the peer. If this counted as data loss, the restored members would stop. */
 static bool predates_restore(const struct conflict *c, const struct contact *p)
 {
     return is_restored(c) && p->report.history.origin == HISTORY_UNKNOWN && has_seen_more(c, p) &&
@@ -225,7 +225,7 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
-    /* At a data directory's first start, it was empty or restored, so it is not an old copy. */
+    /* On its first start, a data directory is empty or restored, never an outdated copy. */
     bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2;
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
@@ -280,10 +280,10 @@ static bool check_contact(struct conflict *c, struct contact *p, const struct li
 }
 
 /* Return true if a conflict with this peer must stop this member from serving, even with a quorum.
- * If the peer remembers a state of this member that this member lacks, the peer's history is the
- * older one. This member then stops if the peer also has a quorum, because two histories must not
- * both be served. It also stops if its own history began when empty members bootstrapped the
- * cluster again, because unlike a restore, that was not the operator's choice. */
+ * If the peer remembers a state of this member that this member lacks, the peer has the original
+ * Raft history. This member then stops in two cases. First, the peer also has a quorum: two
+ * histories must not both be served. Second, this member's history began when members with no data
+ * bootstrapped the cluster again: unlike a restore, that was not the operator's choice. */
 static bool yields_to(const struct conflict *c, const struct contact *p)
 {
     bool founded_again =
@@ -336,7 +336,7 @@ static void forget_former_members(struct conflict *c)
     for (size_t i = seen_n; i-- > 0;)
         if (is_outsider(m, c->runs.now.seen[i].member))
             runs_note(&c->runs.now, (struct sighting){.member = c->runs.now.seen[i].member});
-    if (c->runs.now.seen_n < seen_n) /* so that no repair fetches data from a removed member */
+    if (c->runs.now.seen_n < seen_n) /* a later repair must not fetch from a removed member */
         save(c);
     for (size_t i = c->n; i-- > 0;) {
         struct contact *p = c->contacts[i];
@@ -363,8 +363,8 @@ static void on_tick(struct timer *t)
         env_after(env, t, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Return the record for a peer. The first peer also starts the timer for history reports, and
- * causes this process start to be saved (runs.h). A member without peers needs neither. */
+/* Return the record for a peer. For the first peer, also start the timer for history reports, and
+ * record on disk that this process has started (runs.h). A lone member needs neither. */
 static struct contact *meet(struct conflict *c, uint64_t id)
 {
     if (!timer_active(&c->tick))
@@ -426,8 +426,9 @@ void conflict_connected(struct conflict *c, uint64_t to, bool up)
     report_to(c, p, &own);
 }
 
-/* Forget earlier conflicts when a peer reconnects. Otherwise, a peer whose release sends no history
- * reports could never show that a conflict is resolved, and would be ignored forever. */
+/* Forget any earlier conflict with a peer when it reconnects. It may now run a release that sends
+ * no history reports, so it could never show that the conflict is resolved, and would be ignored
+ * forever. */
 void conflict_accepted(struct conflict *c, uint64_t from)
 {
     struct contact *p = meet(c, from);
@@ -482,8 +483,8 @@ struct conflict *conflict_new(struct member *m, bool restored,
         history_load(m->storage, &c->history);
         return c;
     }
-    /* `origin` identifies the history that a restore begins. Members restored from one file must
-     * agree on it, so it is the data's hash. A sole member skips hashing and picks it at random. */
+    /* A restore begins a new Raft history, whose ID is `origin`. Members restored from the same
+     * snapshot need the same ID, so hash the data. A single member just picks a random ID. */
     bool alone = state_members(m->state)->n <= 1;
     c->history.origin = (alone ? rng_u64(m->env->rng) : state_hash(m->state)) | 2;
     history_store(m->state, &c->history);

@@ -211,9 +211,9 @@ static size_t find_answer(const struct corrupt_check *c, uint64_t id)
     return i;
 }
 
-/* Return true if a hash request must be sent to member `id`, because it has not answered or its
- * answer is unusable. A member that is still compacting hashes a different range of revisions. It
- * is asked again, because each compaction is checked only once. */
+/* Return true if a hash request must be sent to member `id`: it has not answered, or its hash
+ * covers a different range of revisions. The range differs while that member is still compacting.
+ * Ask it again in that case, because no later check covers this compaction. */
 static bool needs_answer(const struct corrupt_check *c, uint64_t id)
 {
     size_t i = find_answer(c, id);
@@ -337,9 +337,9 @@ static enum rc receive_hash(struct corrupt_check *c, uint64_t from, struct rd *r
         return RC_OK;
     if (i == c->n)
         c->answers[c->n++] = a;
-    /* A repeated answer. Keep the first digest of the v2 store, because the member may no longer be
-     * able to compute it for the requested index. */
     else
+        /* A repeated answer. Keep the first digest of the v2 store, because the member may no
+         * longer be able to compute it for the requested index. */
         c->answers[i].hash = a.hash;
     return RC_OK;
 }

@@ -2,9 +2,10 @@
 
 #include "db/member/inner.h"
 
-/* Decide whether the member runs on etcd's Raft log, as it does during a migration from etcd
- * (delegate.h). It does so until its database has an entry after the one with which moat takes
- * over. If the database ends exactly at that entry, moat's own WAL may not exist yet. */
+/* Return true if the member starts on etcd's Raft log instead of its own WAL, as it does during a
+ * migration from etcd (delegate.h). The migration ends with a takeover entry in the log. The member
+ * uses etcd's log until its database contains an entry after the takeover entry. The takeover entry
+ * alone is not enough, because moat's WAL may not exist yet. */
 bool delegate_begin(struct member *m, const struct state_restored *restored)
 {
     uint64_t takeover = state_level_mark(m->state).index;

@@ -88,8 +88,8 @@ static void resend_before(struct member *m, uint64_t term)
         struct member_proposal *p = CONTAINER_OF(item, struct member_proposal, link);
         if (!p->forwarded || p->term >= term)
             continue;
-        /* During a migration, the proposal went into etcd's Raft, which may still commit it in a
-         * later term. */
+        /* During a migration from etcd, do not send the proposal again. It went into etcd's Raft,
+         * which may still commit it in a later term. */
         if (m->delegate && !p->stays)
             continue;
         take_back(m, p);

@@ -8,12 +8,12 @@
 #include <stdio.h>
 
 /* The next three limits are in election timeouts. */
-#define STALL_TIMEOUTS 3u /* a WAL write counts as hung after lagging the followers for this long  \
-                           */
+#define STALL_TIMEOUTS 3u /* a WAL write is hung if followers stay ahead this long */
 #define HUNG_TIMEOUTS  5u /* a WAL write that takes this long always counts as hung */
-#define RETRY_TIMEOUTS 3u /* pause before retrying a failed transfer, which blocks writes */
+#define RETRY_TIMEOUTS 3u /* pause before retrying a transfer; each attempt blocks writes */
 
-/* the most that one tick adds to outranked_ms, even after a long pause of this process */
+/* outranked_ms measures how long another member has been the better leader. One tick adds at most
+ * this much to it, even after a long pause of this process. */
 #define STEP_MS_MAX    1000u
 #define RECENT_SYNC_NS ((uint64_t)PLACEMENT_PREFERENCE_MS / 2 * NS_PER_MS)
 
@@ -64,7 +64,8 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
     enum rc rc = under_way ? RC_OK : consensus_transfer(m->consensus, p->to);
     if (rc != RC_OK)
         return rc;
-    /* Repeated attempt in this term: the next one must wait for the full time again. */
+    /* If this is not the first attempt in this term, reset the counters of how long a transfer has
+     * been justified. The next attempt must then wait the full time again. */
     if (has_attempted(m))
         h->reach_ms = h->outranked_ms = 0;
     h->retry_ns = env_now_ns(m->env) + RETRY_TIMEOUTS * member_election_ns(m);
@@ -76,12 +77,13 @@ static enum rc start_transfer(struct member *m, const struct leader_choice *p)
 
 /* ---- Collecting the input for placement ---- */
 
-/* Return how long the current WAL write has been running if it counts as hung, or else 0.
+/* Return how long the current WAL write has been running if it counts as hung, or else 0. It counts
+ * as hung in two cases:
  *
- * The usual sign is that the followers have committed entries that this leader has not synced. The
- * write counts as hung once that has lasted for STALL_TIMEOUTS, or for half an election timeout if
- * entries cannot be applied meanwhile. That sign is missing if the followers need old entries from
- * this disk, so any write counts as hung after HUNG_TIMEOUTS. */
+ * - The followers have committed entries that this leader has not synced, and this has lasted for
+ *   STALL_TIMEOUTS. Half an election timeout is enough if entries cannot be applied meanwhile.
+ * - The write has run for HUNG_TIMEOUTS. This covers followers that cannot get ahead because they
+ *   need old entries from this disk. */
 static uint64_t measure_wal_hang(struct member *m)
 {
     struct handover *h = &m->monitor.handover;
@@ -252,8 +254,8 @@ enum rc member_transfer(struct member *m, uint64_t to, enum move_reason reason)
     to = to ? to : transferee;
     const struct leader_choice p = {.reason = reason, .to = to ? to : choose(m, true).to};
     /* Postpone the transfer while this leader is still fetching the leases' remaining times from
-     * the previous leader. Until then, every lease has its full TTL here. Passing that on in
-     * repeated transfers would keep leases alive forever. */
+     * the previous leader. Until they arrive, every lease has its full TTL here. If repeated
+     * transfers passed on these full TTLs, leases would never expire. */
     if (!lease_handover_is_pending(m) || !consensus_is_voter(m->consensus, p.to))
         return start_transfer(m, &p);
     h->postponed = p;

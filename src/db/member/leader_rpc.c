@@ -59,8 +59,8 @@ static void authorize_and_renew(struct member_read *r, enum rc rc)
 {
     struct leader_rpc *a = CONTAINER_OF(r, struct leader_rpc, confirmation);
     struct state *s = a->member->state;
-    /* When the disk stalls, all reads are failed before their deadline. The renewal itself has not
-     * timed out, so retry it. */
+    /* The read timed out, but the renewal has not: a stalled disk makes all reads time out early.
+     * So retry the renewal. */
     if (rc == RC_TIMEOUT) {
         a->asked = 0;
         return;
@@ -190,8 +190,9 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         return;
     a->asked = leader;
     a->copy_ns = 0;
-    /* If this member began to handle the renewal while it was the leader, cancel the read that it
-     * waits for. A slow local disk must not delay the renewal. */
+    /* If this member was the leader earlier, a lease renewal may still be waiting for a
+     * linearizable read here. Cancel that read, so that a slow local disk cannot delay the
+     * renewal. */
     member_read_cancel(&a->confirmation);
     if (leader == m->id.member)
         answer_here(m, a);
@@ -331,9 +332,9 @@ static void send_answer(struct member *m, const struct remote_rpc *f, enum rc rc
     buf_append_u64(&message, rc == RC_PERMISSION ? denial_number(value) : (uint64_t)value);
     if (f->ask.caller && member_speaks_protocol_4(m, f->from))
         (void)send_urgent(m, f->from, buf_slice(&message));
-    /* Send other answers normally. The answer to a lease renewal is dropped if the peer has since
-     * restarted with an older release. */
     else if (!f->ask.caller)
+        /* Answers other than lease renewals use the normal connection. A renewal gets no answer if
+         * the peer has restarted with a release older than protocol 4. */
         consensus_send(m->consensus, f->from, buf_slice(&message));
     buf_fini(&message);
 }

@@ -141,8 +141,8 @@ static void inherit(struct member *m, uint64_t from, struct lease_times times)
         h->fetch.from = 0;
 }
 
-/* Return true even if no lease is known here: a new leader that has not caught up may not have
- * applied the lease grants yet. */
+/* The result does not depend on whether this member knows of any lease. A new leader that has not
+ * caught up may not have applied the lease grants yet. */
 bool lease_handover_is_pending(const struct member *m)
 {
     const struct lease_handover *h = &m->lease_handover;

@@ -58,8 +58,8 @@ static enum rc check_member(const struct member *m, uint64_t id, unsigned level,
     return RC_OK;
 }
 
-/* A lagging member's member list may be incomplete, so also check the Raft configuration and the
- * leader. */
+/* Besides the member list, also check the servers in the Raft configuration and the leader. If this
+ * member lags, its member list may be incomplete. */
 enum rc member_check_raise(const struct member *m, unsigned level, struct err *err)
 {
     const struct members *ms = state_members(m->state);
@@ -157,9 +157,9 @@ bool level_awaits_first_raise(const struct member *m)
     return m->level.retry_ns == 0 && due_level(m) != 0;
 }
 
-/* The bootstrap entries cannot carry the feature level, because they must be identical on all
- * founding members, some of which may run an older release. So the leader raises the level as soon
- * as all founding members have connected. */
+/* The leader of a new cluster raises the feature level as soon as all initial members have
+ * connected. The level cannot be set in the bootstrap entries: those must be identical on all
+ * initial members, and some members may run an older release. */
 void level_step(struct member *m)
 {
     static const struct member_proposal_ops ops = {.done = on_raised};

@@ -50,9 +50,10 @@ static void on_fatal(void *arg, const char *sentence)
 
 /* ---- WAL callbacks ---- */
 
-/* Report to Raft that entries up to `index` are durable. A follower that has too much data waiting
- * for a database commit withholds the report. It then applies no more entries, and the leader sends
- * no more. member_turn calls this again until the backlog has shrunk. */
+/* Report to Raft that entries up to `index` are durable. A follower withholds this report while too
+ * much data is waiting for a database commit. As a result, the follower stops applying entries, and
+ * the leader stops sending them. member_turn calls this function again until the backlog has
+ * shrunk. */
 static void on_durable(void *arg, uint64_t index)
 {
     struct member *m = arg;
@@ -124,11 +125,13 @@ static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
     return propose_applied(arg, e, ctx);
 }
 
-/* Return true if a committed entry may be applied before it is durable in this member's WAL.
- * Changes to membership or permissions must wait, because a member that restarts without a quorum
- * serves only what is on its own disk. On a nearly full disk, every entry must wait. The WAL can
- * free space only after a database commit, and entries applied early would make that commit wait
- * for the WAL. */
+/* Return true if a committed entry may be applied before it is durable in this member's WAL. These
+ * entries must wait:
+ *
+ * - Changes to membership or permissions, because a member that restarts without a quorum serves
+ *   only what is on its own disk.
+ * - All entries, if the disk is nearly full. The WAL can free space only after a database commit,
+ *   and entries applied early would make that commit wait for the WAL. */
 static bool may_apply_early(void *arg, struct slice body)
 {
     const struct member *m = arg;
@@ -460,8 +463,8 @@ enum rc member_open(const struct member_options *opt, struct member **out, struc
     restored.restored = restored.restored && !opt->delegate;
     if (rc == RC_CORRUPT)
         err_set(&m->repair.open_failure, rc, "%s", err ? err->text : rc_text(rc));
-    /* Like a repair, a migration from etcd rebuilds the database, and the observer must be told
-     * so. */
+    /* Tell the observer of changes (opt->changes) whether the database was rebuilt. Both a repair
+     * and a migration from etcd rebuild it. */
     if (rc == RC_OK && opt->changes)
         rc =
             changes_observe(m->state, opt->changes, &restored, opt->repaired || opt->delegate, err);
@@ -539,7 +542,8 @@ void member_refuse_all(struct member *m)
 void member_stop(struct member *m)
 {
     if ((m->wal || m->delegate) && !m->stopped[0] && !m->opt.repairs && !member_damage(m)) {
-        /* Disconnected clients may have left proposals that release their locks or leases. */
+        /* Propose the queued writes before stopping. They may release the locks or leases of
+         * clients that have disconnected. */
         propose_waiting(m);
         consensus_flush(m->consensus);
         conflict_flush(m->conflict);

@@ -76,8 +76,8 @@ void member_receiving(struct member *m, uint64_t from, size_t bytes, struct slic
     if (part.p[0] == MESSAGE_APPEND && advances)
         consensus_heard_leader(m->consensus, from, term);
     /* Count forwarded writes as a sign that the follower is alive, because they can fill the link
-     * and delay its Raft messages. Small writes count too: if `before` is 0, the previous message
-     * has just been completed. */
+     * and delay its Raft messages. A large write counts once every MEMBER_CONTACT_BYTES. The start
+     * of a message (`before` is 0) also counts, which covers small writes. */
     if (part.p[0] == MEMBER_MESSAGE_FORWARD && (advances || before == 0))
         consensus_heard_follower(m->consensus, from, term);
 }
@@ -98,7 +98,8 @@ void member_accepted(struct member *m, uint64_t from)
     leader_rpc_repeat(m, from);
     conflict_accepted(m->conflict, from);
     consensus_accepted(m->consensus, from);
-    /* the peer's previous connection may have lost the leader's refusal of a forwarded write */
+    /* Check for lost forwarded writes. If the leader refused one, its refusal may have been lost
+     * with the previous connection. */
     forward_check_lost(m);
 }
 

@@ -71,8 +71,9 @@ enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
     return RC_OK;
 }
 
-/* Return true if this member is the leader and the voters with free disk space are not a quorum.
- * Further writes would use up the space that the full members reserve for deletes. */
+/* Return true if this member is the leader and too few voters have free disk space to form a
+ * quorum. Further writes would then use up the space that the members with full disks reserve for
+ * deletes. */
 static bool is_quorum_full(const struct member *m)
 {
     const struct consensus_quorum quorum = consensus_quorum(m->consensus);
@@ -105,9 +106,12 @@ static void on_tick(struct timer *t)
     handover_tick(m, late_ns > MONITOR_TICK_NS);
 }
 
-/* Schedule the next tick of the monitor. A single member needs no timer, so it can sleep while
- * idle. Late ticks reveal a shortage of CPU time. The interval is randomized, because CPU quotas
- * use the same period, and ticks in step with it would never be late. */
+/* Schedule the next tick of the monitor. A single-member cluster has no ticks, so that it can sleep
+ * while idle.
+ *
+ * The monitor detects a shortage of CPU time by how late the ticks fire. CPU quotas have the same
+ * period as the ticks, so ticks at a fixed interval might never be late. The interval is therefore
+ * randomized. */
 void monitor_turn(struct member *m)
 {
     struct monitor *o = &m->monitor;

@@ -74,8 +74,9 @@ static void detect_stall(struct member *m, enum disk_state state)
             o->stalled_ms >= (state == DISK_FULL ? MONITOR_STALLED_FULL_MS : MONITOR_STALLED_MS);
         /* Time out the waiting requests, so that their clients try another member. */
         if (o->stalled) {
-            /* A request submitted now gets the deadline member_due(m). Use an earlier time, so that
-             * requests that the timeout callbacks submit again are not timed out too. */
+            /* Time out only the requests whose deadline is before member_due(m), the deadline that
+             * a new request would get. This spares any request that a timeout callback submits
+             * again. */
             uint64_t due = member_due(m) - 1;
             propose_time_out(m, due);
             read_time_out(m, due);
@@ -88,8 +89,9 @@ void monitor_disk_tick(struct member *m)
     struct monitor *o = &m->monitor;
     enum disk_state state = classify(m);
     log_change(m, state);
-    /* After a slow commit, report this member as not ready to lead. Otherwise, if all databases are
-     * this slow, leadership would pass from member to member. */
+    /* After a slow database commit, report for a while that this member is not ready to lead. If
+     * all members' databases are this slow, this keeps leadership from passing from one member to
+     * the next. */
     const uint64_t hung_ns = (uint64_t)MONITOR_STORAGE_HUNG_MS * NS_PER_MS;
     if (monitor_disk_committing_ns(m) >= hung_ns / 2)
         o->struggles_until_ns = env_now_ns(m->env) + hung_ns;

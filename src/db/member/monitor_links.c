@@ -94,8 +94,9 @@ static void follow_members(struct member *m)
 static enum link_state classify(const struct member *m, uint64_t peer)
 {
     const struct condition *report = monitor_report_of(m, peer);
-    /* No status report from the peer. Other messages may still be arriving: after startup, the
-     * leader's first report can be queued behind many entries. */
+    /* Without a status report from the peer, the link counts as one-way if other messages arrive,
+     * and as down if none do. For example, after startup the leader's first report can be queued
+     * behind many entries. */
     if (!report) {
         bool heard = monitor_link_to(m, peer)->heard_ticks > 0 && !monitor_is_older(m, peer);
         return heard ? LINK_ONE_WAY : LINK_DOWN;
@@ -106,9 +107,8 @@ static enum link_state classify(const struct member *m, uint64_t peer)
 
 static void set_state(const struct member *m, struct monitor_link *l, enum link_state state)
 {
-    bool expected =
-        /* do not warn if the peer was stopping, or runs a release that sends no status reports */
-        l->report.unready || monitor_is_older(m, l->own.peer);
+    /* Do not warn if the peer was stopping, or runs a release that sends no status reports. */
+    bool expected = l->report.unready || monitor_is_older(m, l->own.peer);
     if (l->own.state == LINK_UP && state != LINK_UP && !expected) {
         log_warn(m->env->log, "peer.link_down", "remote-peer-id", HEX64(l->own.peer), "what",
                  STR(state == LINK_DOWN ? "no messages arrive from the peer"
@@ -153,7 +153,9 @@ void monitor_links_tick(struct member *m)
         struct monitor_link *l = o->links[i];
         l->heard_ticks -= l->heard_ticks > 0;
         l->reported = l->reported && l->heard_ticks > 0;
-        if (m->hold_n > 0) /* a snapshot transfer has its own connection, but shares the network */
+        /* While a member receives a snapshot (hold_n > 0), count every link as busy. The snapshot
+         * has its own connection, but shares the network. */
+        if (m->hold_n > 0)
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
         l->has_caught_up = l->own.state == LINK_UP && consensus_is_leader(m->consensus) &&

@@ -22,9 +22,9 @@ static bool can_test_links(const struct member *m)
     return true;
 }
 
-/* Return true if another follower's link carries the same entries much faster than link l. Returns
- * false if leadership was already transferred because of a slow link to this peer. The bottleneck
- * is then at the peer, and another transfer would not help. */
+/* Return true if link l is much slower than another follower's link, which carries the same
+ * entries. Exception: return false if leadership was already transferred because of a slow link to
+ * l's peer. The bottleneck is then at that peer, and another transfer would not help. */
 static bool is_slower_than_others(const struct member *m, const struct monitor_link *l)
 {
     const struct leader_move *made = &m->monitor.handover.made;
@@ -39,9 +39,13 @@ static bool is_slower_than_others(const struct member *m, const struct monitor_l
 }
 
 /* Return the part of a link's delay that another leader could avoid, for use when the links cannot
- * be tested under load. Delay that this leader's own traffic may cause does not count. A busy link
- * counts with its shortest round trip, unless it is much slower than the others. Any other link
- * counts with its median, unless it shows retransmissions while idle. */
+ * be tested under load. Leave out any delay that this leader's own traffic may cause:
+ *
+ * - For a busy link, use the shortest round trip.
+ * - For any other link, use the median round trip.
+ *
+ * Use the link's whole usual delay instead if it is busy and much slower than the others, or if it
+ * shows retransmissions while idle. */
 static uint32_t certain_delay_us(const struct member *m, const struct monitor_link *l)
 {
     if (env_now_ns(m->env) < l->loaded_ns)

@@ -22,8 +22,8 @@ void moves_note_success(struct member *m)
         return;
     h->made = h->latest;
     h->made_ns = h->latest_ns;
-    /* Count only transfers made by this process. If this member's own transfer has a nonzero
-     * age_ms, it was made before a restart, and was learned back from a peer. */
+    /* Count only the leadership transfers that this process made. A transfer by this member with a
+     * nonzero age_ms dates from before a restart, and is known only from a peer's report. */
     h->counts[h->made.reason] += h->made.from == m->id.member && h->made.age_ms == 0;
 }
 

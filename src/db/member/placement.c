@@ -51,9 +51,9 @@ static uint64_t delay_us(const struct placement_view *view, const struct placeme
         return (a == leader ? forth : back)->rtt_high_us;
     uint64_t us = max_u64(forth->rtt_high_us, forth->rtt_peak_us);
     us = max_u64(us, back ? back->rtt_peak_us : 0);
-    /* A link that loses packets gets worse under load. So treat such a link as no better than the
-     * leader's link to the same member, unless even its worst round trip is at most half the median
-     * of the leader's link. */
+    /* A link that loses packets gets worse under load. So if the link from a to b loses packets,
+     * assume that it is at least as slow as the leader's link to b. The exception is a link whose
+     * worst round trip is at most half the median round trip of the leader's link. */
     const struct condition_link *current = working_link(leader->condition, b->id);
     if (current && us >= (uint64_t)forth->rtt_us + PLACEMENT_LOSSY_US && 2 * us > current->rtt_us)
         return max_u64(us, current->rtt_high_us);
@@ -68,8 +68,8 @@ static bool lacks_reports(const struct placement_view *view)
     return false;
 }
 
-/* Return true if `from` can reach `to`. If some reports are missing, assume that every voter
- * reaches the same voters as the leader. */
+/* Return true if `from` can reach `to`. If the status reports of some members are missing, assume
+ * that every voter reaches the same voters as the leader does. */
 static bool reaches(const struct placement_view *view, const struct placement_voter *from,
                     const struct placement_voter *to)
 {
@@ -80,8 +80,9 @@ static bool reaches(const struct placement_view *view, const struct placement_vo
 
 /* ---- Eligibility ---- */
 
-/* Return true if the voter can become the leader now. If the leader's WAL hangs, the voter's WAL
- * must be faster; otherwise, as on overloaded shared storage, a transfer would only add a pause. */
+/* Return true if the voter can become the leader now. If the leader's WAL hangs, the voter
+ * qualifies only if its own WAL is faster. When both are slow, as on overloaded shared storage, a
+ * transfer would only add a pause. */
 static bool can_take_over(const struct placement_view *view, const struct rank *r)
 {
     const struct placement_voter *v = r->voter;
@@ -95,15 +96,15 @@ static bool can_take_over(const struct placement_view *view, const struct rank *
 
 /* ---- Ranking ---- */
 
-/* Score which writes the cluster could store with this voter as the leader, judging by its own disk
- * and the disks of a quorum. A nearly full disk counts as full, because leadership would soon have
- * to move again. That rule does not apply while the current leader's disk is also nearly full, but
- * not yet full. */
+/* Score what the cluster could store with this voter as the leader: all writes, only deletes, or
+ * nothing. That depends on the voter's own disk and on the disks of a quorum. If the voter's disk
+ * is nearly full, treat it as full, because leadership would soon have to move again. The exception
+ * is when the current leader's disk is also nearly full, but not yet full. */
 static void rank_disks(const struct placement_view *view, struct rank *r)
 {
     const struct condition *leader = view->voters[0].condition;
     const struct condition *c = r->voter->condition;
-    /* able[s]: how many reachable voters can store the writes of class s */
+    /* able[s]: how many reachable voters can store at least s (nothing, deletes, or all writes) */
     size_t able[STORING_COUNT] = {0};
     for (const struct placement_voter *v = view->voters; v < view->voters + view->n; v++)
         for (enum storing s = STORES_NOTHING; s <= storing_of(view, v); s++)
@@ -156,7 +157,7 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     rank_links(view, &r);
     if (view->pinned && !view->leaving)
         r.latency_us = 0;
-    else /* a higher priority never moves leadership from a fast member to a slow one */
+    else /* if the leader is fast, ignore the priority of a slow voter */
         r.by[PRIORITY] =
             is_slow(c) && !is_slow(view->voters[0].condition) ? INT32_MIN : c->priority;
     return r;
@@ -223,8 +224,9 @@ static struct leader_choice explain(const struct placement_view *view, const str
                               .patience_ms = PLACEMENT_PREFERENCE_MS};
     if (c.reason == MOVE_DISK_FULL || c.reason == MOVE_DISK_HUNG)
         c.patience_ms = 0;
-    /* Transfer after only PLACEMENT_REACH_MS if a link to a voter is down. If the candidate's links
-     * lose packets, keep the longer wait, because such links are often down only briefly. */
+    /* If the leader's link to a voter is down, shorten the wait before the transfer to
+     * PLACEMENT_REACH_MS. Keep the longer wait if the candidate's links lose packets, because such
+     * links are often down only briefly. */
     if (c.reason == MOVE_LINK_DOWN && criterion != LEARNERS && !next->lossy)
         c.patience_ms = PLACEMENT_REACH_MS;
     if (c.reason == MOVE_LINK_DOWN || c.reason == MOVE_LINK_SLOW)
@@ -249,9 +251,9 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
     return explain(view, &best, advantage_of(&best, &leader));
 }
 
-/* Back off after repeated transfers, which a flapping link can cause. A transfer away from a failed
- * link or a bad disk is never delayed. Delaying the other transfers is enough, because the cycle
- * repeats only if leadership returns to the affected member. */
+/* Back off after repeated leadership transfers, which a flapping link can cause. A transfer away
+ * from a member with a failed link or a bad disk is never delayed. It is enough to delay the other
+ * transfers, because only they can bring leadership back to that member. */
 uint32_t placement_pause_ms(enum move_reason reason, unsigned streak)
 {
     if (streak <= 1 || reason == MOVE_LINK_DOWN || move_reason_is_disk(reason))

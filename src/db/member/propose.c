@@ -46,8 +46,9 @@ static bool is_overdue(void *arg, struct waiter *waiter)
     return proposal_of(waiter)->due_ns <= *now;
 }
 
-/* Return MEMBER_WHY_MANY_KEYS instead of `why` while a large delete is being applied, because that
- * delete blocks all later entries anyway. */
+/* Return the reason to report for a delayed or refused write. While a large delete is being
+ * applied, it blocks all later entries, so the reason is MEMBER_WHY_MANY_KEYS. At other times it is
+ * `why`. */
 static enum member_why or_many_keys(const struct member *m, enum member_why why)
 {
     return state_is_applying(m->state) ? MEMBER_WHY_MANY_KEYS : why;
@@ -72,7 +73,8 @@ static void give_up_proposed(struct member *m, uint64_t now)
         struct member_proposal *p = CONTAINER_OF(m->proposed.next, struct member_proposal, link);
         if (p->due_ns > now)
             break;
-        if (p->forwarded) { /* the proposal may still be committed */
+        /* Report a timeout for a forwarded proposal, although the leader may still commit it. */
+        if (p->forwarded) {
             bool same = p->term == consensus_term(m->consensus);
             propose_refused(m, p, same ? ETCD_TIMEOUT : ETCD_TIMEOUT_DUE_TO_LEADER_FAIL,
                             MEMBER_WHY_VOTERS);
@@ -108,9 +110,9 @@ static bool is_handing_over(const struct member *m)
     return !m->delegate && consensus_transferee(m->consensus) != 0;
 }
 
-/* Return true if the leader has disk space. During a leadership transfer, check the next leader
- * instead. If it has, a member whose own disk is full does not refuse writes, but leaves the
- * decision to the leader. */
+/* Return true if the leader reports that its disk is not full. During a leadership transfer, check
+ * the next leader instead. If the result is true, a member whose own disk is full still accepts
+ * writes, and lets the leader decide whether to refuse them. */
 static bool relies_on_leader(const struct member *m)
 {
     uint64_t leader = is_handing_over(m) ? consensus_transferee(m->consensus)
@@ -129,8 +131,9 @@ static bool lacks_room_for(const struct member *m, const struct member_proposal 
 }
 
 /* Return true if this member has applied every acknowledged write. Only then may it refuse a
- * request for exceeding a per-user limit, since an unapplied entry might have deleted some of the
- * user's keys. Otherwise the limits are checked when the request's entry is applied. */
+ * request for exceeding a per-user limit, because an unapplied entry might delete some of the
+ * user's keys. If the result is false, the limits are checked later, when the request's entry is
+ * applied. */
 static bool has_all_writes(const struct member *m)
 {
     return consensus_is_caught_up_leader(m->consensus) &&
@@ -182,8 +185,9 @@ static enum etcd_error refusal(struct member *m, const struct member_proposal *p
         return ETCD_NO_SPACE;
     }
     if (new_bytes > 0 && state_has_alarm(m->state, PB_ALARM_TYPE_NOSPACE)) {
-        /* The alarm is active, so clear the rate limit on raising it. If an operator disarms it
-         * while the quota is still exceeded, it can then be raised again at once. */
+        /* The NOSPACE alarm is active, so reset the rate limit on raising it. If an operator
+         * disarms the alarm while the quota is still exceeded, the next write can then raise it
+         * again at once. */
         m->next_alarm_ns = 0;
         *why = MEMBER_WHY_QUOTA;
         return ETCD_NO_SPACE;
@@ -219,9 +223,9 @@ static struct waiting_load load_of(const struct member *m)
         return (struct waiting_load){m->forwarded_bytes, 0};
     size_t withheld = state_is_tight(m->state) ? m->waiting.limits->withheld : 0;
     /* Accepted writes must fit in the disk space that the database has preallocated. A small
-     * database preallocates less, so multiply the pending bytes to reach the queue's limits sooner,
-     * when half of that space is used. The other half is for deletes, and for requests that
-     * overshoot the limits. */
+     * database preallocates less, by a factor of 2^shift. Scale up the pending bytes, so that new
+     * writes start to wait when half of that smaller space is used. The other half is for deletes,
+     * and for requests that overshoot the limits. */
     unsigned shift = state_reserve_shift(m->state);
     shift += shift > 0;
     return (struct waiting_load){(consensus_pending_bytes(m->consensus) + m->forwarded_bytes)
@@ -304,7 +308,8 @@ bool member_propose(struct member *m, struct member_proposal *p, const struct me
     }
     if (reply.error == ETCD_OK)
         reply.error = refusal(m, p, &entry, &why);
-    /* As in etcd, an active alarm refuses the request for every user, before authorization. */
+    /* As in etcd, check for an active alarm before authorization, so that every user gets the
+     * alarm's error. */
     if (reply.error == ETCD_OK && r->who)
         reply.error = alarm_refusal(m->state, r->field, 0);
     if (reply.error == ETCD_OK && authorizes) /* checked again when the entry is applied */
@@ -356,7 +361,8 @@ void propose_waiting(struct member *m)
     struct waiter *w;
     while (m->filled && !is_handing_over(m) && !relies_on_leader(m) &&
            (w = waiting_pick(&m->waiting, needs_room)))
-        /* the disk is full, so waiting cannot help */
+        /* The disk has just filled up. Fail each queued write that needs space, because waiting
+         * cannot help. */
         fail(proposal_of(w), ETCD_NO_SPACE, MEMBER_WHY_DISK_FULL);
     m->filled = false;
     while ((w = waiting_excess(&m->waiting)))
@@ -480,7 +486,9 @@ void propose_again(struct member *m, struct member_proposal *p)
 
 void propose_dropped(struct member *m, struct member_proposal *p, struct buf *body, uint64_t term)
 {
-    if (!p) /* a background entry (alarm or compaction), which is proposed again later */
+    /* An entry without a proposal was not requested by a client (an alarm or a compaction). It is
+     * proposed again later. */
+    if (!p)
         return;
     if (p->stays || p->late || m->stopped[0]) {
         propose_refused(m, p, ETCD_LEADER_CHANGED, MEMBER_WHY_ERROR);

@@ -11,8 +11,8 @@ static void ready(struct read_waiter *w, enum rc rc)
     list_remove(&r->link);
     if (rc != RC_OK)
         env_count(r->member->env, read_indexes_failed, 1);
-    /* Fail the read if this member's Raft history conflicts with a peer's (conflict.h). Raft would
-     * not prevent it, because a sole voter confirms its own reads. */
+    /* Fail the read if this member's Raft history conflicts with a peer's (conflict.h). Raft alone
+     * would allow such a read on a sole voter, which confirms its own reads. */
     if (rc == RC_OK && *member_conflict(r->member))
         r->done(r, RC_TIMEOUT);
     else

@@ -51,9 +51,9 @@ bool member_needs_snapshot(const struct member *m, uint64_t index)
     return m->opt.repairs ? index >= member_repair_index(m) : index > state_applied(m->state);
 }
 
-/* The member list was lost with the database, so rely on the record of peers that is stored next to
- * the WAL (runs.h). That record lists only current members. It also shows whether a peer still has
- * the data that this member last saw it with. */
+/* The member list was lost with the damaged database, so use the record of peers that is stored
+ * next to the WAL (runs.h). That record lists only current members. It also reveals whether a peer
+ * has lost data since this member last saw it. */
 bool member_can_repair_from(const struct member *m, uint64_t id)
 {
     const struct conflict *c = m->conflict;

@@ -129,8 +129,8 @@ static uint64_t pause_ns(const struct scrub *s)
     return (ms > SCRUB_PAUSE_MS_MIN ? ms : SCRUB_PAUSE_MS_MIN) * NS_PER_MS;
 }
 
-/* Start the next step from a timer, never directly, so that draining the worker queue waits for at
- * most one step. */
+/* Handle the end of one step of the scrub. The next step starts from a timer, never directly, so
+ * that a caller that drains the worker queue waits for at most one step. */
 static void step_done(struct job *job)
 {
     struct scrub *s = CONTAINER_OF(job, struct scrub, job);
@@ -161,8 +161,9 @@ static void begin_step(struct timer *t)
                                 .safe_index = m->safe_index,
                                 .unused_bytes = unused_bytes(&stats),
                                 .damaged_seq = s->damaged_seq};
-    /* Pages freed during the scrub cannot be reused until it ends. Give up if they amount to more
-     * than half of the free space. room_bytes includes these pages. */
+    /* Database pages that are freed during the scrub cannot be reused until it ends. Abandon the
+     * scrub if such pages make up more than half of the free space (room_bytes, which includes
+     * them). */
     bool fills_disk = unused_bytes(&stats) > s->pass.unused_bytes + stats.room_bytes / 2;
     if (is_halted(m)) {
         abandon(s, "the member has stopped");

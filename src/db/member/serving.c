@@ -5,16 +5,16 @@
 #include "db/state/members.h"
 
 /* Return true if this member is the only voter. Its log is then complete, so it can serve clients
- * at once. Other members first wait for a linearizable read and for their client URLs to be
- * published, and on a full disk neither would finish. */
+ * at once. It skips the usual wait for a linearizable read and for the publication of its client
+ * URLs, neither of which would finish on a full disk. */
 static bool is_only_voter(const struct member *m)
 {
     return consensus_is_leader(m->consensus) && consensus_quorum(m->consensus).voters == 1;
 }
 
-/* Return true while a new cluster waits for its first feature level raise, so that the first
- * clients are not served at the lowest level. The wait is limited, because on a full disk the raise
- * may never be proposed. */
+/* Return true while a new cluster waits for its feature level to be raised for the first time.
+ * Serving starts only after that, so that the first clients do not see the lowest level. The wait
+ * has a time limit, because on a full disk the increase may never be proposed. */
 static bool awaits_level(const struct member *m)
 {
     return env_now_ns(m->env) < m->serving.founding_until_ns && level_awaits_first_raise(m);

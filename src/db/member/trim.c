@@ -48,9 +48,9 @@ static uint64_t confirmed_since(const struct member *m, const struct log_hold *h
     return match > h->match ? match : 0;
 }
 
-/* The log is kept for a member that received a snapshot, until that member has caught up. Return
- * true if it must still be kept. Give up if the member's lag is not decreasing, because it would
- * never catch up. */
+/* Return true if log entries must still be kept for a member that received a snapshot. They are
+ * kept until that member has caught up. Return false earlier if its lag is not decreasing, because
+ * it would never catch up. */
 static bool renew_hold(const struct member *m, struct log_hold *h)
 {
     uint64_t confirmed = confirmed_since(m, h);
@@ -74,8 +74,8 @@ static void renew_holds(struct member *m)
 
 /* ---- The limits ---- */
 
-/* Return the last entry that every connected follower has. A follower does not count if a snapshot
- * would be cheaper, which is when it lags by more than the limit plus the size of the database. */
+/* Return the last entry that every connected follower has. Ignore a follower that lags by more
+ * bytes than `limit` plus the size of the database, because sending it a snapshot is cheaper. */
 static uint64_t index_for_followers(const struct member *m, uint64_t limit)
 {
     const struct members *ms = state_members(m->state);
@@ -104,8 +104,8 @@ static void limit_log_bytes(struct member *m, uint64_t safe_index)
     uint64_t confirmed = index_for_followers(m, limit);
     for (size_t i = 0; i < m->hold_n; i++)
         confirmed = min_u64(confirmed, confirmed_since(m, &m->holds[i]));
-    /* Keep the follower's last entry too: libraft can continue after it only if it is still in the
-     * log. */
+    /* Also keep entry `confirmed`, the last one that the slowest follower has. libraft can send the
+     * entries after it only while it is still in the log. */
     index = min_u64(index, confirmed > 0 ? confirmed - 1 : 0);
     bool promised = m->opt.keeps_trailing && state_members(m->state)->n > 1;
     uint64_t kept = max_u64(safe_index - index, promised ? m->opt.trailing : 0);
@@ -147,7 +147,8 @@ static void record_new_segment(struct member *m)
         state_flush_now(m->state);
     } else if (m->segment_unsynced) {
         m->segment_unsynced = false;
-        /* Sync the commit, because a power failure could still undo it. */
+        /* Sync the database commit that an earlier call started, because a power failure could
+         * still undo it. */
         state_request_sync(m->state);
     }
 }
@@ -162,12 +163,13 @@ void trim_turn(struct member *m)
      * commit waits for a WAL write, which may itself be waiting for space. */
     if (wal_is_tight(m->wal) && state_applied(m->state) > wal_durable_index(m->wal))
         trim_log(m, m->safe_index);
-    /* On a full disk, the database may give up its preallocated space so that a commit can use it.
-     * If that space is small, use small WAL segments, so that a new segment cannot take all of
-     * it. */
+    /* While the database preallocates only a little disk space, use small WAL segments. On a full
+     * disk, the database may release that space for its next commit, and a large new segment could
+     * take all of it first. */
     wal_set_small(m->wal, state_reserve_shift(m->state) > 0);
     if (is_trim_due(m, state_applied(m->state)))
-        /* Commit now, so that --snapshot-count is also honored for short bursts. */
+        /* The log is trimmed after a database commit. Request one now, so that --snapshot-count is
+         * honored even for a short burst of writes. */
         state_request_flush(m->state);
 }
 

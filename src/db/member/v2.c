@@ -6,8 +6,9 @@
 #include "db/state/alarm.h"
 #include "db/v2store/store.h"
 
-/* Return the number of nodes that the request deletes, or an upper bound. Counting a large
- * directory is slow, and unnecessary while there is disk space to delete all nodes. */
+/* Return the number of v2 nodes that the request deletes, or an upper bound. Counting the nodes of
+ * a large directory is slow. So if there is disk space to delete all nodes of the store, return
+ * their total instead. */
 static uint64_t deletes_of(struct member *m, const struct v2_request *r)
 {
     const struct v2_store *s = state_v2(m->state);

@@ -79,10 +79,10 @@ static bool stop_at(struct step *s, struct slice key)
     return false;
 }
 
-/* Write a tag that makes the loader discard the key that was being encoded. A key's revisions can
- * be encoded over several steps. If a compaction removes the last encoded revision between two
- * steps, it may have removed later ones too, which would leave a gap that the loader cannot
- * detect. */
+/* Write a tag that makes the loader discard the partly encoded key. Encoding one key's revisions
+ * can take several steps, and a compaction between two steps can remove the last revision that was
+ * encoded. It may then have removed later revisions too. The key would have a gap that the loader
+ * cannot detect. */
 static void discard_key(struct checkpoint_encoder *e)
 {
     buf_append_u8(&e->out, TAG_DISCARD);
@@ -181,10 +181,11 @@ struct loader {
     bool ended;
 };
 
-/* Add the revision that was read last (l->held) to the key's history, unless compaction has made it
- * obsolete. An obsolete revision may still be in the database; the background deletion of compacted
- * rows removes any row that is not in the index. Returns false if the revision contradicts the
- * history. */
+/* Add the revision that was read last (l->held) to the key's history. Returns false if the revision
+ * contradicts that history.
+ *
+ * A revision that compaction has made obsolete is skipped. Its row may still be in the database,
+ * but the background deletion of compacted rows removes every row that is not in the index. */
 static bool keep_held(struct loader *l, const struct change *next)
 {
     const struct change *c = &l->held;

@@ -17,14 +17,15 @@
 #define SWEEP_CLOCK_EVERY 64u /* revisions between checks of the clock */
 #define GENTLE_SLICE_NS   (KV_SWEEP_SLICE_NS / 10)
 #define GENTLE_AFTER_NS   NS_PER_S /* how long after a write the sweep stays throttled */
-/* stay throttled only while scanning at least this many rows per row that clients write */
+/* The deletion of compacted rows stays throttled only while it scans at least this many rows for
+ * each row that clients write. */
 #define GENTLE_LEAD 4u
 /* after a disk read, pause for this multiple of the time that the read took */
 #define GENTLE_PAUSE_FACTOR 2u
 
-/* The database stores large values together, so deleting one may rewrite its neighbors. To keep
- * commits short, every BYTES_PER_DELETE of such neighbors count as one more delete towards the
- * limit per commit. */
+/* The database stores large values together in one row, so deleting one value may rewrite the
+ * others. To keep commits short, every BYTES_PER_DELETE bytes that may be rewritten count as one
+ * extra delete towards the limit per commit. */
 #define LARGE_ROW_BYTES  1024u
 #define MOVED_BYTES_MAX  (32u << 10) /* the most bytes that one delete is assumed to move */
 #define BYTES_PER_DELETE 4096u
@@ -102,9 +103,10 @@ static void note_delete(struct kv *kv, struct slice key)
     env_count(kv->env, compacted_keys, 1);
 }
 
-/* Return true if the row holds a key's live value, but its sub-revision is corrupted. If row->plain
- * is set, the checksum does not cover the revision, so it misses such damage. The row is then not
- * found in the index and looks obsolete. Deleting it would lose the key and hide the damage. */
+/* Return true if the row holds a key's live value, but its sub-revision is corrupted. Such a row is
+ * not found in the index and looks obsolete, but deleting it would lose the key and hide the
+ * damage. Only rows with row->plain set need this check, because their checksum does not cover the
+ * revision. */
 static bool is_misplaced(const struct kv *kv, const struct scanned_row *row)
 {
     struct index_hit hit;

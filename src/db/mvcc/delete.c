@@ -179,7 +179,8 @@ void kv_plan_keys(struct kv *kv)
 {
     must(kv->plan.n == 0);
     add_deletion(kv, 0)->first = (struct revision){kv->revision + 1, 0};
-    /* mark the delete as prepared: kv_stage_key adds its tombstones, not kv_prepare */
+    /* Mark the delete as already prepared, so that kv_prepare skips it. kv_stage_key adds its
+     * tombstones instead. */
     kv->plan.ready = 1;
     kv_update_visible(kv);
 }

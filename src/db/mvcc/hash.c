@@ -120,8 +120,8 @@ bool kv_hash_turn(struct kv *kv)
     if (list_empty(&kv->hashing))
         return false;
     struct kv_hash *h = CONTAINER_OF(kv->hashing.next, struct kv_hash, link);
-    /* Wait until the revision to be hashed is in storage. A waiting hash makes kv_flush_urgent
-     * request a commit. */
+    /* Wait until the revision to be hashed is in storage. kv_flush_urgent sees the waiting request
+     * and asks for a database commit. */
     if (kv->flushed < h->rows.revision)
         return false;
     struct slice_of_work w = {

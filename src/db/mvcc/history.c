@@ -363,9 +363,10 @@ bool history_may_drop(const struct history *h, struct revision rev, int64_t c)
     size_t n = 0;
     const struct record *r = history_records(h, &n);
     size_t older = count_older(r, n, rev);
-    /* Compaction visits the stored rows in revision order, so it should already have removed the
-     * put before rev. If that put is still here, its row is damaged or missing. The row for rev may
-     * be that very row with a damaged revision number, so keep rev. */
+    /* Keep rev if the put before it is still in the history. Compaction visits the stored rows in
+     * revision order and should already have removed that put, so the put's row is damaged or
+     * missing. The row that appears to be rev may really be that put, with a damaged revision
+     * number. */
     if (rev.main > c || (older > 0 && r[older - 1].kind == RECORD_PUT))
         return false;
     size_t i = older + (older < n && r[older].kind == RECORD_BASE);
@@ -393,8 +394,8 @@ static void run_remove(struct history_run *run, uint32_t i)
  * `end` is not valid. */
 static struct generation generation_led_by(const struct history_run *run, uint32_t i)
 {
-    /* Fast path: compaction removes the oldest records, and must not walk all generations each
-     * time. */
+    /* Fast path: skip the search through the generations if i is in the oldest one. This is the
+     * usual case, because compaction removes the oldest records first. */
     bool oldest = i == run->head || (i == run->head + 1 && run->r[run->head].kind == RECORD_BASE);
     struct generation g = generation_newest(run);
     while (!oldest && g.begin > i)

@@ -59,9 +59,8 @@ void hot_prefixes_rotate(struct hot_prefixes *h, uint64_t now_ns)
         h->window_ns = now_ns;
     if (now_ns - h->window_ns < HOT_PREFIXES_WINDOW_NS)
         return;
-    /* `next` is true if the new counting window directly follows the one that has just ended.
-     * Otherwise a whole window without changes lies between them, and the old counts are
-     * discarded. */
+    /* `next` is true if the new counting window directly follows the one that has just ended. If it
+     * is false, a whole window passed without changes, so the old counts are discarded. */
     bool next = now_ns - h->window_ns < 2 * HOT_PREFIXES_WINDOW_NS;
     unsigned kept = 0;
     for (unsigned i = 0; i < h->n; i++) {

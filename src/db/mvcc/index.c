@@ -415,10 +415,11 @@ struct recount {
     struct weight change;
 };
 
-/* Record a change to a node's totals, for index_commit_staged to apply later. `recounts` starts
- * with one accumulator per tree level, which sums consecutive changes to the same node. When a
- * change is for another node, the accumulated sum is appended to the buffer, and the accumulator
- * starts again. */
+/* Record a change to a tree node's totals, for index_commit_staged to apply later.
+ *
+ * `recounts` is an array of struct recount. Its first elements, one per tree level, add up
+ * consecutive changes to the same node. When a change is for a different node, the sum so far is
+ * appended to the array, and the element starts a new sum. */
 static void defer_recount(struct buf *recounts, unsigned level, struct weight *weight,
                           struct weight change)
 {
@@ -501,9 +502,9 @@ static struct weight pending_weight(const struct index *x, const struct index_ra
     return sum;
 }
 
-/* The tree still counts deleted keys that have no tombstone yet (index_defer). `rank` is the
- * position of a key if such keys in r are not counted. Return how many of them precede that key,
- * which is the amount to add to `rank` for a lookup in the tree. */
+/* Return the amount to add to `rank` for a lookup in the tree. The tree still counts deleted keys
+ * that have no tombstone yet (index_defer), but `rank` is a key's position without those deleted
+ * keys in r. The result is the number of them that precede the key. */
 static uint64_t pending_before_nth(const struct index *x, const struct index_range *r,
                                    uint64_t rank)
 {

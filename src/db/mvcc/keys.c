@@ -114,8 +114,8 @@ void keys_put(struct keys *k, unsigned at, struct entry *e)
     struct slice key = entry_key(e);
     if (k->n == 0)
         k->skip = e->key_len;
-    /* Shorten the prefix that the node's keys share if the new key differs from it. Any key of the
-     * node would do for the comparison, but the search has just brought this neighbor into the CPU
+    /* If the new key does not start with the prefix that the node's keys share, shorten the prefix.
+     * Compare with a neighboring key, because the search has just brought that key into the CPU
      * cache. */
     const struct entry *near = k->n ? k->of[at < k->n ? at : at - 1] : e;
     size_t common = common_len(key, slice_of(near->key, k->skip));

@@ -66,7 +66,7 @@ void kv_on_lease(struct kv *kv, const struct kv_lease_ops *ops, void *arg)
 
 struct restore {
     struct kv *kv;
-    int64_t last; /* the highest valid main revision */
+    int64_t last; /* a row with a higher main revision is invalid */
     enum rc rc;
     struct row_scan scan;
     uint64_t bytes;
@@ -187,10 +187,11 @@ void kv_end(struct kv *kv)
     kv->revision = kv_open_revision(kv);
     kv->open = false;
     if (kv->plan.done < kv->plan.n) {
-        /* The transaction was aborted because storage is damaged. Its remaining deletes have
-         * tombstones prepared after the end of the write buffer. Those stay invisible to readers
-         * until kv_free discards them. kv_free needs their offsets from the end of the buffer, so
-         * subtract the entries that this transaction has added. */
+        /* The transaction was aborted because storage is damaged, so some of its prepared deletes
+         * did not run. Their tombstones lie after the end of the write buffer, invisible to
+         * readers, until kv_free discards them. kv_free finds them by their offsets from the
+         * buffer's end. This transaction has moved that end by kv->sub entries, so adjust the
+         * offsets. */
         must(storage_damage(kv->storage) != NULL);
         for (size_t i = kv->plan.done; i < kv->plan.n; i++)
             kv->plan.v[i].first.sub -= kv->sub;

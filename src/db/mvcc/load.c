@@ -23,7 +23,7 @@ struct load_job {
     struct list merged; /* jobs that were merged into this one; not used by the worker */
     struct loader *loader;
     struct kv_load *load; /* NULL if canceled; not used by the worker */
-    /* revisions whose values to read; if empty, scan rows starting at `from` */
+    /* The revisions whose values the job reads. If there are none, it scans rows from `from`. */
     struct buf revisions;
     struct buf from;
     bool small;
@@ -77,7 +77,7 @@ static bool read_row(void *arg, struct slice key, struct slice stored)
     struct load_job *j = arg;
     struct slice encoded;
     j->bytes += stored.n + ROW_OVERHEAD;
-    /* Verifying the checksum reads every page of the value. */
+    /* stored_row verifies the checksum, which brings every page of the value into memory. */
     return stored_row(key, stored, &encoded) == RC_OK &&
            j->bytes < (j->small ? LOAD_SMALL_BYTES : LOAD_BYTES_MAX / 2);
 }
@@ -117,8 +117,9 @@ static bool may_merge(const struct load_job *j, const struct load_job *next)
            j->bytes + next->bytes <= LOAD_BYTES_MAX;
 }
 
-/* Merge waiting jobs into j. Waking a thread costs more than requesting a page, and one job
- * requests its pages in parallel, so fewer, larger jobs leave more CPU time to the event loop. */
+/* Merge waiting jobs into j. Waking a worker thread costs more CPU time than requesting a page from
+ * the disk, so fewer and larger jobs leave more CPU time to the event loop. The pages of one job
+ * are still requested in parallel. */
 static void merge_waiting(struct loader *all, struct load_job *j)
 {
     while (!list_empty(&all->waiting)) {
@@ -256,7 +257,8 @@ void kv_load_check_range(struct kv *kv, struct kv_load *l, const struct pb_range
             (void)check_value(kv, l, &hit);
         return;
     }
-    /* With both a sort and a limit, the returned pairs are unknown until the sort is done. */
+    /* With both a sort and a limit, it is not yet known which pairs will be returned, so load
+     * nothing. A sort by value is the exception, because it reads all values. */
     if (sorted && r->limit > 0 && r->sort_target != PB_SORT_TARGET_VALUE)
         return;
     struct index_range range = kv_index_range(r->key, r->range_end);

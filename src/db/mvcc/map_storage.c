@@ -68,7 +68,9 @@ static const struct storage_ops map_storage_ops;
 
 static struct map_storage *map_storage_of(struct storage *s)
 {
-    must(s->ops->close == map_storage_ops.close); /* a test may wrap the other operations */
+    /* Check the storage's type by `close` alone, because a test may replace the other
+     * operations. */
+    must(s->ops->close == map_storage_ops.close);
     return CONTAINER_OF(s, struct map_storage, storage);
 }
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #define CACHE_LINE   64
-#define PREFETCH_MAX 512 /* bytes per value; the CPU prefetches the rest itself */
+#define PREFETCH_MAX 512 /* bytes to prefetch of each value; the CPU fetches the rest itself */
 /* How many values are prefetched ahead of the one being copied. The processor can wait for only
  * a few dozen cache lines at once. */
 #define PREFETCH_PAIRS 4
@@ -132,7 +132,7 @@ static void size_span(struct kv_range *r, int64_t limit)
     r->body_len += bytes;
 }
 
-/* Compute a single-key result's size. Cache the lookup in r->only: revision `at` is immutable. */
+/* Compute the result's size for one key. Cache the hit in r->only: a revision never changes. */
 static void size_point(struct kv_range *r, int64_t at)
 {
     struct index_hit hit;
@@ -388,7 +388,8 @@ static enum rc find_current(struct kv_range *r)
     return rc;
 }
 
-/* Look up the values again: pointers into storage from the previous call may now be invalid. */
+/* Prepare to read more pairs. Look up the values in r->ahead again, because the pointers into
+ * storage that an earlier read obtained may now be invalid. */
 static enum rc begin_reading(struct kv_range *r)
 {
     if (r->load && kv_load_is_running(r->load))

@@ -168,8 +168,8 @@ static uint64_t size_of(const struct pb_key_value *pair)
     return codec_range_prefix_len(len) + len;
 }
 
-/* For a put with ignore_value: given the pair's current size, return its size after the fields
- * other than the value change from `old` to `pair`. The value is not read. */
+/* Return the size of a pair after a put with ignore_value, without reading the value. `size` is the
+ * pair's current size. `old` and `pair` hold its other fields before and after the put. */
 static uint64_t size_with_kept_value(uint64_t size, const struct pb_key_value *old,
                                      const struct pb_key_value *pair)
 {

@@ -260,8 +260,9 @@ static void touch_if_changed(void *arg, struct interval *interval)
         touch(l, interval);
 }
 
-/* If the change at l->at belongs to a delete of many keys, one pass over all watched ranges may be
- * faster than a search for each key. Return that delete if so, and otherwise NULL. */
+/* Return the multi-key delete that the change at l->at belongs to, if that delete is large. Large
+ * means that one pass over all watched ranges is cheaper than a search for each deleted key.
+ * Returns NULL in all other cases. */
 static const struct deletion *worth_a_walk(const struct live *l)
 {
     const struct deletion *d =
@@ -364,9 +365,9 @@ static void notify_watchers(struct kv *kv, size_t changes)
         blob_release(l.shared[i].encoded);
 }
 
-/* Return the position of the next change after i that may affect a listener. `heard` says whether
- * change i had a listener. If it had none and is part of a multi-key delete, skip the deleted keys
- * up to the next listener's range. */
+/* Return the position of the next change after i that may affect a listener (an in-process watcher,
+ * see watch.h). `heard` is true if change i had a listener. If change i had no listener and is part
+ * of a multi-key delete, skip the deleted keys up to the next listener's range. */
 static size_t next_change(const struct live *l, size_t i, bool heard)
 {
     const struct deletion *d = heard ? NULL : kv_deletion_of(l->kv, (int64_t)i);
@@ -437,8 +438,9 @@ void watches_hold(struct kv *kv, const struct index_deferred *d)
                        &(struct deferring){.kv = kv, .d = d});
 }
 
-/* The tombstones of a deferred delete are now all written, so resume the watchers that waited for
- * them. A watcher whose range contains none of the deleted keys skips that revision. */
+/* A deferred delete takes effect at once, and writes its tombstones later. They are now all
+ * written, so resume the watchers that waited for them. A watcher whose range contains none of the
+ * deleted keys skips the delete's revision. */
 void watches_release(struct kv *kv, struct revision last)
 {
     const struct revision first = {last.main, 0};

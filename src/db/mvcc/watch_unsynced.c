@@ -8,8 +8,8 @@
 #include "db/mvcc/watch.h"
 #include "db/mvcc/watch_inner.h"
 
-/* Maximum changes that one scan collects. They are encoded afterwards, because encoding reads
- * storage, which is not allowed during a scan. */
+/* Maximum number of changes that one scan of the history collects. They are encoded as events after
+ * the scan, because encoding reads from storage, which is not allowed during a scan. */
 #define FOUND_MAX   64u
 #define CLOCK_EVERY 64u /* revisions between checks of the clock */
 
@@ -127,8 +127,8 @@ void unsynced_resume(struct kv *kv)
         wake(kv);
 }
 
-/* Insert w into the sorted array of the slowest watchers, and return the new count. A watcher that
- * is not among them costs only one comparison. */
+/* `out` holds the up to `max` watchers that lag the most, sorted by revision. Insert w if it is one
+ * of them, and return the new count. Rejecting a watcher costs only one comparison. */
 static size_t insert(struct watcher **out, size_t n, size_t max, struct watcher *w)
 {
     if (n == max && (max == 0 || revision_cmp(out[n - 1]->at, w->at) <= 0))
@@ -266,7 +266,10 @@ static void find_in_ring(struct reading *r)
 
 /* The event for found[i] needs the key's previous value (prev_kv), which is not in memory. Start
  * reading it from disk. Remove this change and the later ones from the batch; the next scan finds
- * them again. `last` is the batch's last revision before found[0] was added. */
+ * them again. `last` is the batch's last revision before found[0] was added.
+ *
+ * Setting scan.waited lets the next scan block on the disk for its first row. That scan then
+ * reaches this change again even if the row has left the page cache. */
 static void load_previous(struct reading *r, size_t i, int64_t last)
 {
     struct watches *all = &r->kv->watches;
@@ -280,10 +283,7 @@ static void load_previous(struct reading *r, size_t i, int64_t last)
         event_note_previous(r->kv, &r->found[i], r->w->interval->kind, &all->batch.previous);
     }
     kv_load_cancel(&all->batch.scan);
-    all->batch.scan.waited =
-        /* Allow the next scan to block on the disk for its first row. It then reaches this change
-         * again even if the row has left the page cache. */
-        true;
+    all->batch.scan.waited = true;
     kv_load_start(r->kv, &all->batch.previous);
 }
 
@@ -342,8 +342,8 @@ static void end(struct watcher *w, int64_t compacted, enum rc rc)
         w->ops->failed(w, rc);
 }
 
-/* End the watcher's turn. The watcher becomes synced if it has caught up, and otherwise moves to
- * the end of the queue. */
+/* Stop serving w for now. It becomes synced if it has caught up. If not, it moves to the end of the
+ * queue of unsynced watchers. */
 static void next_turn(struct watcher *w)
 {
     bool postponed = w->postponed;
@@ -404,7 +404,8 @@ static void serve(struct kv *kv, struct watcher *w, uint64_t until_ns)
     }
     struct reading r = {
         .kv = kv, .w = w, .until_ns = until_ns, .bytes = all->batch.events.n, .state = READ_ON};
-    if (storage_damage(kv->storage)) /* the last transaction may be incomplete (kv_end) */
+    /* If storage is damaged, the last transaction may be incomplete (kv_end), so end the watch. */
+    if (storage_damage(kv->storage))
         fail(&r, RC_CORRUPT);
     read_on(&r);
     /* Deliver a partial batch, so that a long series of disk reads does not block the other

@@ -17,8 +17,9 @@
 #define CONSENSUS_KEPT       10000u
 #define CONSENSUS_KEPT_BYTES (8u << 20)
 
-/* The ID of the candidate in the fake vote request with which on_timeout starts a new term (rule
- * R8). Member IDs are hashes, so no real member has this ID in practice. */
+/* A candidate ID for the fake vote request that on_timeout uses to start a new term (rule R8 in
+ * docs/internals/architecture.md). Member IDs are hashes, so in practice no real member has this
+ * ID. */
 #define NOBODY 1u
 
 static void apply_entries(struct consensus *q);
@@ -47,13 +48,13 @@ struct consensus *consensus_new(const struct consensus_options *opt)
                               opt->election_ms ? opt->election_ms : CONSENSUS_ELECTION_MS);
     raft_set_heartbeat_timeout(&q->raft,
                                opt->heartbeat_ms ? opt->heartbeat_ms : CONSENSUS_HEARTBEAT_MS);
-    /* Rule R10: libraft's default of 32 unacknowledged entries per follower would limit
-     * throughput. */
+    /* Raise libraft's default of 32 unacknowledged entries per follower, which would limit
+     * throughput (rule R10 in docs/internals/architecture.md). */
     raft_set_max_inflight_entries(&q->raft, CONSENSUS_INFLIGHT_MAX);
-    /* Rule R18: if the leader trims its log again while a follower needs a snapshot, libraft
-     * ignores that follower's AppendEntries rejections until this timeout expires. So keep the
-     * timeout short. When it expires, the leader offers the snapshot again, which does not restart
-     * a running transfer. */
+    /* Keep the snapshot timeout short. If the leader trims its log again while a follower needs a
+     * snapshot, libraft ignores that follower's AppendEntries rejections until this timeout
+     * expires. The leader then offers the snapshot again, which does not restart a running transfer
+     * (rule R18 in docs/internals/architecture.md). */
     raft_set_install_snapshot_timeout(&q->raft, q->raft.election_timeout);
     q->timeout.fire = on_timeout;
     q->slow_sync.fire = on_slow_sync;
@@ -181,13 +182,14 @@ void consensus_stop_applying(struct consensus *q)
 
 void consensus_durable(struct consensus *q, uint64_t index)
 {
-    /* Rule R2: report each entry to libraft as durable only once, and only if it is still in the
-     * log. The WAL reports an index that already accounts for truncations. */
+    /* Report each entry to libraft as durable only once, and only if the entry is still in the log
+     * (rule R2 in docs/internals/architecture.md). `index` comes from the WAL, which has already
+     * corrected it for truncations. */
     if (q->phase == CONSENSUS_LOADING || q->failed)
         return;
     if (wal_hard_is_durable(q->wal))
         progress_release_votes(q);
-    progress_wake_all(q); /* output may have waited for the term and vote to be durable */
+    progress_wake_all(q); /* send what waited for the term and vote to be durable */
     if (index <= q->raft.last_stored)
         return;
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
@@ -238,8 +240,8 @@ static bool may_apply_early(struct consensus *q)
                                   e->kind == WAL_COMMAND ? buf_slice(&e->body) : (struct slice){0});
 }
 
-/* Return true if the next entry can be applied. A committed entry is durable on a quorum, but
- * perhaps not yet on this member (rule R3). */
+/* Return true if the next entry can be applied. It must be committed, and also durable on this
+ * member unless may_apply_early allows an exception (rule R3 in docs/internals/architecture.md). */
 static bool has_more(struct consensus *q)
 {
     return q->applied < raft_commit_index(&q->raft) &&
@@ -301,9 +303,10 @@ void driver_apply(struct consensus *q)
         reads_step(q);
 }
 
-/* Rule R13: a member that is not a voter according to its own log never becomes a candidate.
- * libraft would then remember a dead leader forever, and reject every other candidate's vote
- * request. So forget the leader when the election timer expires. */
+/* Forget the leader when the election timer expires. This matters on a member that is not a voter
+ * according to its own log, because such a member never becomes a candidate. libraft would remember
+ * a dead leader forever, and so reject every vote request (rule R13 in
+ * docs/internals/architecture.md). */
 static void forget_lost_leader(struct consensus *q)
 {
     bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
@@ -311,9 +314,10 @@ static void forget_lost_leader(struct consensus *q)
         q->raft.follower_state.current_leader.id = 0;
 }
 
-/* Rule R17: make a candidate whose election has timed out start again with a pre-vote. libraft
- * would retry without a pre-vote, and after a leadership transfer it would keep disrupt_leader set.
- * A candidate that cannot win would then depose leaders forever. */
+/* Make a candidate whose election has timed out start again with a pre-vote. libraft would retry
+ * without a pre-vote, and after a leadership transfer it would keep disrupt_leader set. A candidate
+ * that cannot win would then force every new leader to step down (rule R17 in
+ * docs/internals/architecture.md). */
 static void end_failed_election(struct consensus *q)
 {
     bool over = env_now_ns(q->env) / NS_PER_MS >= raft_timeout(&q->raft);
@@ -330,9 +334,9 @@ static void on_timeout(struct timer *t)
     contact_widen_window(q, t->due_ns);
     forget_lost_leader(q);
     end_failed_election(q);
-    /* Rule R8: libraft is about to make this sole voter the leader, but would not start a new term.
-     * So first pass it a fake vote request for the next term. libraft refuses the vote, but adopts
-     * and stores that term. */
+    /* libraft is about to make this sole voter the leader, but would not start a new term. So first
+     * pass libraft a fake vote request for the next term. It refuses the vote, but adopts and
+     * stores that term (rule R8 in docs/internals/architecture.md). */
     if (raft_state(&q->raft) == RAFT_FOLLOWER && driver_sole_voter(q)) {
         struct raft_message m = {
             .type = RAFT_REQUEST_VOTE, .server_id = NOBODY, .server_address = "nobody"};
@@ -374,10 +378,10 @@ void consensus_trim(struct consensus *q, uint64_t index, uint64_t trailing)
     if (index == 0 || index < t->snapshot.index || index > q->applied ||
         index > q->raft.last_stored)
         return;
-    /* After a takeover from etcd or a snapshot installation, the entry just before the log's first
-     * entry exists only as libraft's snapshot metadata. Its term is needed to send entries to a
-     * follower whose log ends there. So do not replace that metadata until there are entries to
-     * trim, or such a follower would need a snapshot. */
+    /* After a takeover from etcd or a snapshot installation, only libraft's snapshot metadata has
+     * the term of the entry just before the log's start. Without that term, a follower whose log
+     * ends at that entry would need a snapshot instead of entries. core_trim replaces the metadata,
+     * so in this case call it only when there are entries to trim. */
     bool keeps_base = t->offset > 0 && t->snapshot.index == t->offset;
     if (index > t->offset + trailing || (index > t->snapshot.index && !keeps_base))
         core_trim(q, index, trailing);

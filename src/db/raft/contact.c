@@ -26,10 +26,12 @@ bool contact_is_answer_due(struct consensus *q)
     return true;
 }
 
-/* Rule R18: libraft throttles a follower that has not responded since election_timer_start, which
- * may be only a millisecond ago. Move that time back, so that followers have a whole election
- * timeout to respond. Count back from the timer's due time, not from now: if this process was
- * paused, it could not receive responses meanwhile. */
+/* Give followers a whole election timeout to respond, by moving election_timer_start back. libraft
+ * throttles a follower that has not responded since that time, which may be only a millisecond ago
+ * (rule R18 in docs/internals/architecture.md).
+ *
+ * Count back from the timer's due time, not from now. If this process was paused, it could not
+ * receive responses during the pause. */
 void contact_widen_window(struct consensus *q, uint64_t due_ns)
 {
     uint64_t due_ms = due_ns / NS_PER_MS;

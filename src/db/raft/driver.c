@@ -75,16 +75,17 @@ static void keep_entries(struct consensus *q, const struct raft_update *u, bool 
         marked = marked || e->type == RAFT_BARRIER;
         driver_append(q, (enum wal_entry_kind)e->type, e->term, &body, ctx);
     }
-    /* libraft allocated `batch` for its own no-op entry, or append_piece in receive.c did for
-     * received entries. */
+    /* Unless this member proposed the entries, `batch` is an allocation that must be freed here. It
+     * comes from libraft (for its own no-op entry) or from append_piece in receive.c. */
     if (!submission)
         raft_free(u->entries.batch[0].batch);
     if (marked && q->opt.on_mark)
         q->opt.on_mark(q->opt.arg);
 }
 
-/* Rule R1: write a new term or vote to the WAL before the entries that arrive with it. This call
- * does not block: progress_queue holds back votes until the write is durable. */
+/* Write a new term or vote to the WAL, before the entries that arrive with it (rule R1 in
+ * docs/internals/architecture.md). This call does not wait for the disk. Instead, progress_queue
+ * holds back vote messages until the write is durable. */
 static void keep_hard_state(struct consensus *q)
 {
     wal_set_hard_state(
@@ -92,9 +93,9 @@ static void keep_hard_state(struct consensus *q)
 }
 
 /* Handle a change of the Raft role. A new leader needs a no-op entry ("barrier") of its own term,
- * to learn the commit index (Raft thesis, 6.4) and to change the configuration (rule R9). libraft
- * appends a barrier only if it has entries that may be uncommitted; otherwise driver_step appends
- * one. A sole voter needs no barrier. */
+ * to learn the commit index (Raft thesis, 6.4) and to change the configuration (rule R9 in
+ * docs/internals/architecture.md). libraft appends a barrier only if it has entries that may be
+ * uncommitted. If libraft did not, driver_step appends one. A sole voter needs no barrier. */
 static void note_state(struct consensus *q)
 {
     if (q->raft.state != RAFT_LEADER) {
@@ -115,23 +116,26 @@ static void send(struct consensus *q, struct raft_message *m)
 {
     struct raft_append_entries_result *r = &m->append_entries_result;
     struct raft_request_vote_result *v = &m->request_vote_result;
-    /* Rule R15: when libraft rejects a pre-vote, it puts the candidate's term in the response. Send
-     * this member's term instead. Otherwise a candidate with a longer log but an older term would
-     * never learn the newer term, and both members would request pre-votes forever. */
+    /* When libraft rejects a pre-vote, it puts the candidate's term in the response. Send this
+     * member's term instead. Otherwise a candidate with a longer log but an older term would never
+     * learn the newer term, and both members would request pre-votes forever (rule R15 in
+     * docs/internals/architecture.md). */
     if (m->type == RAFT_REQUEST_VOTE_RESULT && v->pre_vote && !v->vote_granted &&
         v->term < raft_current_term(&q->raft))
         v->term = raft_current_term(&q->raft);
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_NONE)
         return;
-    /* Rule R7: libraft leaves fields of its response to a stale leader uninitialized, so the
-     * response could look like a success. Mark it as a rejection. */
+    /* Mark the response to a stale leader as a rejection. libraft leaves some of its fields
+     * uninitialized, so it could look like a success (rule R7 in
+     * docs/internals/architecture.md). */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && q->answer == ANSWER_STALE) {
         r->rejected = UINT64_MAX;
         r->last_log_index = 0;
     }
-    /* Rule R1: until the new term is durable, acknowledge only entries that are already committed.
-     * If this member crashed and forgot the term, an earlier leader could still overwrite its
-     * uncommitted entries. The new leader must therefore not count them towards a quorum yet. */
+    /* Until the new term is durable, acknowledge only entries that are already committed. If this
+     * member crashed and forgot the term, an earlier leader could still overwrite its uncommitted
+     * entries. The new leader must therefore not count them towards a quorum yet (rule R1 in
+     * docs/internals/architecture.md). */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && r->rejected == 0 && !wal_hard_is_durable(q->wal))
         r->last_log_index = min_u64(r->last_log_index, q->raft.commit_index);
     progress_queue(q, m);
@@ -167,7 +171,8 @@ static void step(struct consensus *q, struct raft_event *event)
     event->time = env_now_ns(q->env) / NS_PER_MS;
     event->capacity = UINT16_MAX;
     int rv = raft_step(&q->raft, event, &update);
-    /* Rule R11: any other error means that libraft is broken or out of memory. */
+    /* The errors listed here are expected. Any other error is fatal: it means that libraft is
+     * broken or out of memory (rule R11 in docs/internals/architecture.md). */
     if (rv != 0 && rv != RAFT_NOTLEADER && rv != RAFT_CANTCHANGE && rv != RAFT_NOSPACE &&
         rv != RAFT_BADID && rv != RAFT_NOTFOUND) {
         driver_fail(q, "the Raft library rejected an event", rv);

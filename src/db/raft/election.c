@@ -13,7 +13,8 @@ static bool is_in_pre_vote(const struct consensus *q)
 }
 
 /* Return true if this member could win an election without the vote of member `except`. Returns
- * false for a sole voter: consensus.c makes it the leader, after increasing its term (rule R8). */
+ * false for a sole voter, which needs no election: consensus.c increases its term and makes it the
+ * leader (rule R8 in docs/internals/architecture.md). */
 static bool can_win_without(const struct consensus *q, uint64_t except)
 {
     uint64_t ids[READ_INDEX_VOTERS_MAX];
@@ -50,8 +51,9 @@ static void request_pre_votes(struct consensus *q)
     timer_start(q->env->timers, &q->timeout, raft_timeout(r) * NS_PER_MS);
 }
 
-/* Repeat the pre-vote requests. The other voters may not have noticed yet that the leader is gone,
- * and libraft does not become a candidate while it is writing entries. */
+/* Repeat the pre-vote requests. An earlier attempt can fail for two reasons: the other voters had
+ * not yet noticed that the leader is gone, or libraft did not become a candidate because it was
+ * writing entries. */
 static void on_request(struct timer *t)
 {
     struct consensus *q = CONTAINER_OF(t, struct consensus, election.request);
@@ -109,8 +111,9 @@ static void on_silence(struct timer *t)
         return;
     if (now < due_ns)
         timer_start(q->env->timers, t, due_ns);
-    /* The timer fired late, so this process was paused and may have missed heartbeats. */
     else if (now > t->due_ns + heartbeat_ns)
+        /* If the timer fired late, this process was paused and may have missed heartbeats. Wait for
+         * two more heartbeat intervals before replacing the leader. */
         env_after(q->env, t, 2 * heartbeat_ns);
     else
         replace_leader(q);

@@ -166,8 +166,9 @@ static void change(const struct consensus *q, raft_id id, struct buf *out)
     raft_configuration_close(&next);
 }
 
-/* Rule R9: change one server at a time, and only after an entry of the leader's own term is
- * committed. Otherwise the change could overlap with a change by a previous leader. A sole voter
+/* Return true if this member may start a configuration change now. The leader changes one server at
+ * a time, and only after an entry of its own term is committed. Without that wait, the change could
+ * overlap with one by a previous leader (rule R9 in docs/internals/architecture.md). A sole voter
  * need not wait, because no other leader can have a change in progress. */
 static bool may_change(const struct consensus *q)
 {
@@ -176,10 +177,10 @@ static bool may_change(const struct consensus *q)
            (driver_sole_voter(q) || q->applied_term == raft_current_term(&q->raft));
 }
 
-/* Return true if an entry that is not yet applied may remove a member. No server should be added to
- * the Raft configuration meanwhile, because it may be the one being removed. If it was never in the
- * configuration, it exits permanently on its removal, and the cluster would wait forever for its
- * vote. */
+/* Return true if an entry that is not yet applied may remove a member. The caller then adds no
+ * server to the Raft configuration, because that server may be the one being removed. A server that
+ * was never in the configuration exits permanently when it is removed. If it became a voter, the
+ * cluster would wait forever for its vote. */
 static bool removal_is_under_way(const struct consensus *q)
 {
     for (uint64_t i = q->applied + 1; q->opt.removes && i < entry_cache_next(&q->entry_cache);

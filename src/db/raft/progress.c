@@ -101,9 +101,9 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
-        /* When a heartbeat is due, libraft sends all unacknowledged entries again instead. If these
-         * are still queued, they may be waiting for room in the send window, so request a separate
-         * heartbeat. */
+        /* When a heartbeat is due, libraft resends all unacknowledged entries in place of the
+         * heartbeat. If the same entries are still queued here, they may be waiting for room in the
+         * send window. So request a separate heartbeat, which does not wait. */
         if (l->append_n > 0 && (a->prev_log_index <= l->appends[0].prev ||
                                 a->prev_log_index <= l->appends[l->append_n - 1].prev))
             l->heartbeat_due = true;
@@ -130,7 +130,8 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
         l->sent_commit = a->leader_commit;
     }
     bool is_vote = m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
-    /* Rule R1: hold back vote messages until this member's term and vote are durable. */
+    /* Hold back vote messages until this member's term and vote are durable (rule R1 in
+     * docs/internals/architecture.md). */
     struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain;
     size_t begun = frame_begin(queue);
     message_encode(m, queue);
@@ -328,7 +329,7 @@ static bool emit_append(struct progress *l, struct buf *out)
     skip_sent(l, a);
     if (a->n == 0) {
         drop_first(l);
-        put_empty(l, MESSAGE_APPEND, out); /* the message still serves as a heartbeat */
+        put_empty(l, MESSAGE_APPEND, out); /* all entries were already sent; send a heartbeat */
         return true;
     }
     bool full = l->unanswered || l->older.bytes + l->newer.bytes >= PROGRESS_WINDOW_BYTES;
@@ -395,7 +396,8 @@ void consensus_emit(struct consensus *q, uint64_t to, struct buf *out, size_t ma
 {
     struct progress *l = find_progress(q, to);
     size_t end = out->n + max;
-    /* muted: the leader's term is not durable yet (rule R1) */
+    /* A new leader is `muted` until its term is durable, and sends nothing meanwhile (rule R1 in
+     * docs/internals/architecture.md). */
     if (!l || !l->up || q->failed || q->muted)
         return;
     while (out->n < end && emit_next(l, out, end - out->n))

@@ -179,8 +179,8 @@ void read_index_answer(struct read_index *ri, uint64_t from, uint64_t number, ui
         ri->acks[at].number = number;
 }
 
-/* Requeue the reads in their original order. Lease renewals and expiries wait here too, and an
- * expiry must not overtake an earlier renewal. */
+/* Put the reads back into the queue in their original order. The order matters because lease
+ * renewals and expiries also wait as reads, and an expiry must not overtake an earlier renewal. */
 void read_index_restart(struct read_index *ri)
 {
     ri->finished = ri->number;

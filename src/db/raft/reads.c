@@ -8,10 +8,11 @@
 #define ASK_AGAIN_MS 500u
 
 /* Return the highest index whose write may have been acknowledged to a client. Normally that is the
- * commit index, because another member, even a learner, may have applied the entry already. In a
- * single-member cluster it is the applied index, once the entries of earlier leaders are applied:
- * the only member acknowledges a write after applying it. Reads then need not wait for an entry
- * that is still being applied. */
+ * commit index, because another member, even a learner, may have applied the entry already.
+ *
+ * In a single-member cluster, a write is acknowledged only after this member has applied it. So
+ * return the applied index, once the entries of earlier leaders are applied. Reads then need not
+ * wait for an entry that is still being applied. */
 static uint64_t acknowledged(const struct consensus *q)
 {
     const struct raft *r = &q->raft;

@@ -35,10 +35,12 @@ static enum rc check_entries(const struct consensus *q, const struct raft_messag
     return RC_OK;
 }
 
-/* Rule R5: return true if the message agrees with the entries committed on this member. It always
- * does, unless a member has lost data, because a current leader has every committed entry. This
- * check cannot be left to libraft: it never sees the entries that skip_committed removes, and it
- * terminates the process if it does find a mismatch. */
+/* Return true if the message agrees with the entries committed on this member. A current leader has
+ * every committed entry, so a mismatch means that a member has lost data (rule R5 in
+ * docs/internals/architecture.md).
+ *
+ * libraft cannot do this check. It never sees the entries that skip_committed removes, and it
+ * terminates the process if it finds a mismatch. */
 static bool agrees_with_committed(const struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
@@ -48,8 +50,9 @@ static bool agrees_with_committed(const struct consensus *q, const struct raft_a
     return agrees;
 }
 
-/* Rule R5: remove committed entries from the message, because libraft would append them again if it
- * has already trimmed them. This member's log has the same entries, so nothing is lost. */
+/* Remove committed entries from the message, because libraft would append them again if it has
+ * already trimmed them. This member's log has the same entries, so nothing is lost (rule R5 in
+ * docs/internals/architecture.md). */
 static void skip_committed(const struct consensus *q, struct raft_append_entries *a)
 {
     uint64_t committed = raft_commit_index(&q->raft);
@@ -78,10 +81,10 @@ static void skip_known(const struct consensus *q, struct raft_append_entries *a)
     }
 }
 
-/* Rule R14: when a new configuration change arrives, mark the previous one as committed. This is
- * safe, because a leader starts a change only after the previous one is committed (rule R9).
- * Otherwise, if the newer change were rolled back before this member had applied the older one,
- * libraft would undo both. */
+/* When a new configuration change arrives, mark the previous one as committed. Without this,
+ * libraft would undo both changes if the newer one were rolled back before this member had applied
+ * the older one. The step is safe, because a leader starts a change only after the previous one is
+ * committed (rules R14 and R9 in docs/internals/architecture.md). */
 static void keep_last_change(struct consensus *q, const struct raft_append_entries *a)
 {
     uint64_t last = q->raft.configuration_uncommitted_index;
@@ -104,8 +107,9 @@ static void append_piece(struct consensus *q, struct raft_message *m, enum answe
     driver_receive(q, m, answer);
 }
 
-/* Rule R6: split the message so that each configuration change is the first entry of its part.
- * libraft records a change under the index of the message's first entry. */
+/* Pass an AppendEntries message to libraft in parts, starting a new part at each configuration
+ * change. libraft records a change under the index of the message's first entry, so the change must
+ * be that entry (rule R6 in docs/internals/architecture.md). */
 static void append(struct consensus *q, struct raft_message *m, enum answer answer)
 {
     struct raft_append_entries rest = m->append_entries;
@@ -171,11 +175,14 @@ static enum rc receive_append(struct consensus *q, struct raft_message *m, bool 
 
 /* ---- Votes ---- */
 
-/* Rule R13: if this member's log lists the candidate as the only voter, treat the candidate's log
- * as up to date. That candidate has every committed entry, even if its log is shorter. This happens
- * if this member was the leader, logged its own removal, and never replicated that entry. The
- * candidate then still needs this member's vote. This member cannot become leader instead, because
- * in libraft removed servers do not campaign (unlike in the Raft thesis, 4.2.2). */
+/* If this member's log lists the candidate as the only voter, treat the candidate's log as up to
+ * date. That candidate has every committed entry, even if its log is shorter (rule R13 in
+ * docs/internals/architecture.md).
+ *
+ * This case occurs if this member was the leader, logged its own removal, and never replicated that
+ * entry. The candidate then still needs this member's vote. This member cannot become leader
+ * instead, because in libraft removed servers do not campaign (unlike in the Raft thesis,
+ * 4.2.2). */
 static void forgive_short_log(const struct consensus *q, struct raft_request_vote *v)
 {
     uint64_t last = wal_next_index(q->wal) - 1;
@@ -185,9 +192,10 @@ static void forgive_short_log(const struct consensus *q, struct raft_request_vot
     v->last_log_term = wal_term(q->wal, last);
 }
 
-/* Rule R13: a member votes even if its own log says that it is not a voter (Raft thesis, 4.1). It
- * may lack the entry that promoted it, while a candidate that has the entry needs its vote. libraft
- * would refuse to vote, so temporarily give it a configuration in which this member is a voter. */
+/* Answer a vote request, even if this member's own log says that it is not a voter. The log may
+ * lack the entry that promoted this member, while a candidate that has the entry needs its vote.
+ * libraft would refuse to vote, so temporarily give libraft a configuration in which this member is
+ * a voter (Raft thesis, 4.1; rule R13 in docs/internals/architecture.md). */
 static void vote(struct consensus *q, struct raft_message *m)
 {
     struct raft_configuration own = q->raft.configuration;
@@ -230,9 +238,9 @@ static void meet_follower(struct consensus *q, uint64_t id,
     progress_queue(q, &m);
 }
 
-/* Rule R16: return true if the follower's log ends before an entry that it acknowledged in this
- * term. Streams are ordered (rule R4), so the follower must have lost data. libraft would ignore
- * such a response forever, or fail an assertion. */
+/* Return true if the follower's log ends before an entry that it acknowledged in this term.
+ * Messages arrive in order, so the follower must have lost data. libraft would ignore such a
+ * response forever, or fail an assertion (rules R4 and R16 in docs/internals/architecture.md). */
 static bool has_shrunk(const struct consensus *q, uint64_t from,
                        const struct raft_append_entries_result *r)
 {
@@ -251,17 +259,17 @@ static void receive_answer(struct consensus *q, uint64_t from,
 
 /* ---- Leadership transfer ---- */
 
-/* Start the election for a leadership transfer (TimeoutNow), but only once this member's whole log
- * is durable. A vote request names the candidate's last durable entry, so voters with later entries
- * would reject an earlier request. If the leader has changed in the meantime, libraft ignores the
- * TimeoutNow message. */
+/* Start the election that a leadership transfer (TimeoutNow) has requested, once this member's
+ * whole log is durable. A vote request names the candidate's last durable entry, so voters with
+ * later entries would reject a request that was sent too soon. If the leader has changed in the
+ * meantime, libraft ignores the TimeoutNow message. */
 void driver_take_lead(struct consensus *q)
 {
     struct raft_message m = q->invitation;
     if (m.server_id == 0 || q->raft.last_stored + 1 < entry_cache_next(&q->entry_cache))
         return;
     q->invitation.server_id = 0;
-    if (!driver_sole_voter(q)) /* rule R8: on_timeout makes a sole voter leader in a new term */
+    if (!driver_sole_voter(q)) /* on_timeout makes a sole voter the leader in a new term */
         driver_receive(q, &m, ANSWER_GIVEN);
 }
 
@@ -276,7 +284,7 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
         return receive_append(q, m, answered, err);
     case RAFT_INSTALL_SNAPSHOT:
         if (m->install_snapshot.term < raft_current_term(&q->raft))
-            return RC_OK; /* rule R7: ignore a stale leader's snapshot */
+            return RC_OK; /* ignore a snapshot from a stale leader */
         rc = check_leader(q, m, m->install_snapshot.term, err);
         if (rc != RC_OK)
             return rc;
@@ -296,7 +304,7 @@ static enum rc receive_core(struct consensus *q, struct raft_message *m, bool an
         if (q->opt.on_snapshot)
             q->opt.on_snapshot(q->opt.arg, m->server_id, m->install_snapshot.last_index);
         return RC_OK;
-    case RAFT_REQUEST_VOTE_RESULT: /* rule R12: only a candidate may process vote results */
+    case RAFT_REQUEST_VOTE_RESULT: /* only a candidate may process vote results */
         if (raft_state(&q->raft) != RAFT_CANDIDATE)
             return RC_OK;
         if (!election_admits_result(q, &m->request_vote_result))

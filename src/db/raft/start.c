@@ -67,8 +67,9 @@ static enum rc add_second(struct consensus *q, uint64_t term)
     return wal_sync(q->wal);
 }
 
-/* Raise the current term to at least `term` after a restore. The log's first two entries are not
- * rewritten: they must have term 2, to match those of members that an earlier release restored. */
+/* After a restore from a snapshot, raise the current term to at least `term`. The log's first two
+ * entries keep term 2. They must match the entries on members that were restored by an earlier moat
+ * release. */
 static enum rc raise_term(struct consensus *q, uint64_t term, struct wal_hard_state *hard)
 {
     if (term <= hard->term)
@@ -164,9 +165,9 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
                        "entries are missing; put the matching database back (moat/db under "
                        "--data-dir), or restore a snapshot into an empty data directory",
                        (unsigned long long)found->first_index, (unsigned long long)snap->index);
-    /* Compare the terms too. If a lost write to the WAL had replaced entries from an earlier term,
-     * those old entries reappear. The WAL then reaches the database's index, but with the wrong
-     * entries. */
+    /* Compare the terms too, not only the indexes. Suppose that a WAL write replaced entries of an
+     * earlier term, and that write was lost. The old entries then reappear, so the WAL reaches the
+     * database's index but has the wrong entries. */
     if (!found->created && (found->next_index <= snap->index ||
                             (snap->index > 0 && wal_term(wal, snap->index) < snap->term)))
         return err_set(
@@ -187,10 +188,11 @@ static enum rc check_log(const struct wal *wal, const struct wal_recovered *foun
     return RC_OK;
 }
 
-/* Refuse to start if the database was restored from a snapshot but the old WAL was left in place. A
- * restored database starts a new log, and counts as restored only until it records an applied
- * index, before it serves clients (consensus.h). So any commands in the WAL are from before the
- * restore, and applying them would undo it. */
+/* Refuse to start if the database was restored from a snapshot but the old WAL was left in place.
+ * Applying the old WAL would undo the restore.
+ *
+ * Any command in the WAL shows that the WAL is old. A restored database starts a new log, and
+ * snap->restored is no longer set by the time the member serves clients (consensus.h). */
 static enum rc check_restored(const struct consensus *q, const struct wal_recovered *found,
                               const struct consensus_snapshot *snap, struct err *err)
 {
@@ -309,9 +311,9 @@ enum rc consensus_start(struct consensus *q, struct wal *wal, const struct wal_r
         rc = membership_force(q, &hard);
         membership_read(q, snap, &m);
     }
-    /* Rule R8: libraft makes a sole voter the leader without an election and without a new term.
-     * The member may have voted for another candidate in the old term, so increment and sync the
-     * term first. */
+    /* libraft makes a sole voter the leader without an election and without a new term. The member
+     * may have voted for another candidate in the old term, so increment and sync the term first
+     * (rule R8 in docs/internals/architecture.md). */
     if (rc == RC_OK && m.alone) {
         hard.term++;
         hard.vote = 0;

@@ -127,7 +127,8 @@ uint64_t consensus_leader(const struct consensus *q)
 {
     if (q->delegate)
         return q->delegate->view(q->delegate).leader;
-    if (q->raft.state == RAFT_FOLLOWER) /* in a new term, libraft still reports the old leader */
+    /* libraft still reports the old leader after the term has changed, so check the term. */
+    if (q->raft.state == RAFT_FOLLOWER)
         return q->led_term == q->raft.current_term ? q->raft.follower_state.current_leader.id : 0;
     return consensus_is_leader(q) ? q->opt.member_id : 0;
 }

@@ -2,9 +2,7 @@
 
 #include "db/raft/driver.h"
 
-#define ROOT_STEPS                                                                                 \
-    96 /* iterations of Heron's square root method; enough for values up to 2^128                  \
-        */
+#define ROOT_STEPS 96 /* iterations of Heron's method; enough for values up to 2^128 */
 
 const struct traffic *consensus_traffic(const struct consensus *q)
 {

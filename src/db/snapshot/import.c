@@ -119,9 +119,9 @@ static bool import_lease(void *arg, struct slice key, struct slice value)
      * with indexes of the new log. */
     AUTO(buf_fini) struct buf row = {0};
     lease.granted = 0;
-    /* Keep the lease's owner only if the snapshot has per-user limits, because only then are older
-     * releases locked out (import_limits). A member with an older release could drop the owner, and
-     * then disagree with the other members. */
+    /* Keep the lease's owner only if the snapshot has per-user limits. Only then do older moat
+     * releases refuse the database (import_limits). A member with an older release could drop the
+     * owner, and would then disagree with the other members. */
     if (!im->has_limits)
         lease.owner = (struct slice){0};
     wire_encode(&wire_lease, &lease, &row);
@@ -198,7 +198,7 @@ static bool import_auth(void *arg, struct slice key, struct slice value)
         return true;
     uint8_t *number = keep(im, 8);
     uint64_t revision = enabled ? 0 : load_u64_big(value.p);
-    /* etcd also raises an auth revision of 0 to 1 when it starts. */
+    /* Raise an auth revision of 0 to 1, as etcd does when it starts. */
     if (!enabled && revision == 0)
         revision = 1;
     store_u64(number, enabled ? value.p[0] == 1 : revision);

@@ -162,7 +162,8 @@ static enum etcd_error hash_of(struct hash_kv *h, const struct bbolt *file,
     compacted = compacted > swept ? compacted : swept;
     int64_t current = h->last.main > compacted ? h->last.main : compacted;
     current = current > 1 ? current : 1;
-    /* -1 and 0 both mean that nothing is compacted. */
+    /* The file cannot be hashed as if it were compacted at a revision before its real compaction.
+     * If it was never compacted, `compacted` is -1 or 0. */
     if (h->assumed && compacted > 0 && *h->assumed < compacted)
         return ETCD_COMPACTED;
     compacted = h->assumed ? *h->assumed : compacted;

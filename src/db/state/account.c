@@ -103,9 +103,9 @@ static bool ends_after(const struct key_range *r, struct slice key)
     return r->to.n == 0 || slice_cmp(r->to, key) > 0;
 }
 
-/* Among the users with a space limit, set `alone` for each one whose writable key ranges overlap
- * nobody else's. Writes by such a user cannot increase the others' usage, so they are added only to
- * that user's own usage estimate. The ranges of a single user never overlap each other. */
+/* Set `alone` for each user with a space limit whose writable key ranges overlap those of no other
+ * such user. That user's writes cannot increase the others' usage, so they are added only to the
+ * user's own usage estimate. The ranges of a single user never overlap each other. */
 static void find_those_alone(struct state *s)
 {
     AUTO(buf_fini) struct buf claims = {0};
@@ -133,9 +133,9 @@ static void find_those_alone(struct state *s)
 
 /* Replace the upper estimate of the user's usage (account.bound) with an exact measurement.
  *
- * Also call find_those_alone, once after each change of a user, a role or the limits. That function
- * visits every user, so to amortize its cost, wait until there have been as many measurements as
- * there are users. */
+ * After a change of a user, a role or the limits, the `alone` flags must be computed again.
+ * find_those_alone visits every user to do that. To amortize its cost, call it only when the number
+ * of measurements since the change reaches the number of users. */
 static void reweigh(struct state *s, struct auth_record *u)
 {
     struct limits *l = &s->limits;
@@ -240,9 +240,9 @@ static struct change measure(struct state *s, const struct write *w)
     return c;
 }
 
-/* Return an upper bound of the bytes and keys that a write adds. `cost` is what the write is
- * charged against the quota. For each put, that is the key, the value, and an overhead that exceeds
- * the rest of the encoded pair. `single` means that the write is a single put. */
+/* Return an upper bound of the bytes and keys that a write adds. `single` means that the write is a
+ * single put. `cost` is the write's size for the quota: for each put, the key, the value and
+ * STATE_QUOTA_OVERHEAD. That overhead is larger than the other fields of the encoded pair. */
 static struct space most_growth(size_t cost, bool single)
 {
     return (struct space){cost, single ? 1 : cost / STATE_QUOTA_OVERHEAD};

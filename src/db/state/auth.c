@@ -253,7 +253,7 @@ static enum etcd_error authenticate(struct applying *p, const void *request)
     const struct auth_record *user = auth_table_find(&p->a->users, r->name);
     if (!user || has_no_password(&user->user))
         return ETCD_AUTH_FAILED;
-    /* simple_token is empty if the proposer issues JWTs */
+    /* simple_token is empty if the member that proposed the login issues JWTs. */
     if (p->a->tokens && r->simple_token.n > 0) {
         struct simple_token made = {.index = state_applied(p->s), .user = r->name};
         bool has_letters = simple_token_digest(r->simple_token, made.digest);

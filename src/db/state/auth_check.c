@@ -134,9 +134,9 @@ enum etcd_error auth_may_know_lease(struct auth *a, const struct auth_who *who,
     return ETCD_PERMISSION_DENIED;
 }
 
-/* Each lease remembers its last successful permission check. If that check was for this user and
- * access type, and permissions have not changed, return the number of keys attached since.
- * Otherwise all keys must be checked. */
+/* Return how many of the lease's keys need a permission check. Each lease remembers its last
+ * successful check. If that check was for this user and access type, and permissions have not
+ * changed, only the keys attached since then need one. In any other case, all keys do. */
 static uint64_t count_unchecked_keys(const struct auth *a, const struct auth_record *u,
                                      enum auth_need need, const struct lease *l)
 {

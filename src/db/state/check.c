@@ -278,7 +278,7 @@ static enum etcd_error touch(struct arena *a, const struct pb_request_op *ops, s
                              struct touched *t)
 {
     enum etcd_error e = ETCD_OK;
-    struct touched own = {0}; /* this level's puts */
+    struct touched own = {0}; /* the puts in `ops` itself, not in nested transactions */
     for (size_t i = 0; i < n; i++)
         if (ops[i].request_case == PB_OP_DELETE_RANGE)
             add_span(a, t, ops[i].request_delete_range);

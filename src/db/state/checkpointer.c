@@ -117,7 +117,8 @@ static void give_up(struct checkpointer *c, enum rc rc)
                  STR(rc_text(rc)), "effect", STR("no data is lost; the next start may be slower"));
     c->failing = true;
     c->retry_ns = env_now_ns(c->env) + (uint64_t)CHECKPOINT_RETRY_S * NS_PER_S;
-    /* Inflate the count of new bytes, so that the checkpoint is tried again at retry_ns. */
+    /* A checkpoint is due only after enough new data was written. Add that amount to newer_bytes,
+     * so that the checkpoint is tried again at retry_ns. */
     c->newer_bytes += c->current.bytes * CHECKPOINT_GROWTH + c->opt.bytes;
     checkpoint_encoder_fini(&c->encoder);
     submit(c, PHASE_REMOVING);

@@ -31,7 +31,8 @@ static const struct kind {
     {RAFT_REQUEST_V2, 3, NULL},
     {RAFT_REQUEST_TOKEN_RENEW, LEVEL_4, NULL},
     {RAFT_REQUEST_LIMITS_SET, LEVEL_4, &wire_limits_set_request},
-    /* The feature level to raise to is in the entry's body, and check_raise checks it. */
+    /* This entry is allowed at every feature level. check_raise checks the new level, which is in
+     * the entry's body. */
     {RAFT_REQUEST_LEVEL_RAISE, LEVEL_BASE, NULL},
     /* As in etcd, this entry changes nothing. Tests use it to verify the feature level check. */
     {RAFT_REQUEST_DOWNGRADE_VERSION_TEST, LEVEL_NEWEST, NULL},

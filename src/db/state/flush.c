@@ -59,7 +59,8 @@ static void submit(struct state *s)
 
 /*~ 11. Long after the response was sent, everything applied since the last database commit is
  * written in one transaction, which also records the applied index. A commit is certain to survive
- * a power loss after the next one, so the entry may then be trimmed from the WAL (on_flushed). */
+ * a power loss only after the next commit. Its entries may then be trimmed from the WAL
+ * (on_flushed). */
 static void begin(struct state *s)
 {
     struct meta meta = {.applied_index = s->applied, .applied_term = s->applied_term};
@@ -91,10 +92,11 @@ static bool is_sweeping(const struct state *s)
 }
 
 /* After a commit, decide whether to return free database pages to the file system. This is done on
- * request (state_shrink), or when there are many free pages beyond those that the last attempt
- * could not release. While disk space is short, free pages are normally kept, because reusing them
- * needs no new space. The exception is when the database has used up its disk space reserve: pages
- * are then released to restore the reserve. */
+ * request (state_shrink), or when many pages have become free since the last attempt.
+ *
+ * While disk space is short, free pages are normally kept, because reusing them needs no new space.
+ * But if the database has used up its disk space reserve, pages are released to restore the
+ * reserve. */
 static void plan_shrink(struct state *s, const struct storage_stats *stats)
 {
     uint64_t free_bytes = stats->file_bytes - stats->used_bytes;
@@ -167,9 +169,10 @@ static void committed(struct state *s)
     s->opt.on_flushed(s->opt.arg, s->flush.safe);
 }
 
-/* A commit has failed for lack of space, and the worker has then released free pages. If no more
- * pages can be released, update the state of the requested shrink. If this commit was already part
- * of the shrink, the shrink ends. Otherwise it starts now, and is repeated once afterwards. */
+/* Update a requested shrink (a release of free pages to the file system) after a commit has failed
+ * for lack of space. Do nothing while more pages can be released. If the failed commit was part of
+ * the shrink, end the shrink. If it was not, start the shrink now, and repeat it once
+ * afterwards. */
 static void shrink_after_no_space(struct state *s)
 {
     if (s->flush.shrink == SHRINK_IDLE || s->flush.shrink_more)
@@ -195,7 +198,8 @@ static void done(struct job *job)
         shrink_after_no_space(s);
         env_after(s->env, &s->flush.timer, (uint64_t)STATE_RETRY_MS * NS_PER_MS);
         report_space(s, true);
-        /* lets the WAL be trimmed, which may free space */
+        /* Call on_flushed although the commit failed, so that the WAL can be trimmed to free
+         * space. */
         s->opt.on_flushed(s->opt.arg, s->flush.safe);
         return;
     }
@@ -308,7 +312,9 @@ void flush_hurry(struct state *s)
 void state_await_log(struct state *s, uint64_t index)
 {
     s->flush.early = index;
-    s->flush.logged = min_u64(s->flush.logged, index - 1); /* the WAL may have been truncated */
+    /* This entry is not durable, even if an entry with the same index was durable before the WAL
+     * was truncated. */
+    s->flush.logged = min_u64(s->flush.logged, index - 1);
     changes_hold(s, true);
 }
 

@@ -154,10 +154,11 @@ static void delete_keys_at_once(struct state *s, const struct lease *l, bool exp
     }
 }
 
-/* Delete the lease's keys, in key order, at one revision. Returns false if there are so many keys
- * that the deletion is first prepared over several event loop iterations (db/state/plan.h). The
- * entry is then applied again, so `may_wait` allows this only if the entry has changed nothing
- * yet. */
+/* Delete the lease's keys, in key order, at one revision.
+ *
+ * If `may_wait` is set and there are many keys, the deletion is first prepared over several event
+ * loop iterations (db/state/plan.h). This function then returns false, and the Raft entry is
+ * applied again later. So set `may_wait` only if the entry has changed nothing yet. */
 static bool delete_keys(struct state *s, struct lease *l, bool expired, bool may_wait)
 {
     /* For a large lease, try to delete the keys now and write their tombstones later. That is not
@@ -176,7 +177,8 @@ static bool delete_keys(struct state *s, struct lease *l, bool expired, bool may
     } else {
         delete_keys_at_once(s, l, expired);
     }
-    leases_detach_all(&s->leases, l); /* listeners must not see the keys attached */
+    /* Detach the keys before kv_end calls the listeners, which must not see them attached. */
+    leases_detach_all(&s->leases, l);
     kv_end(s->kv);
     return true;
 }
@@ -212,9 +214,9 @@ static struct lease *find_as_of(struct state *s, int64_t id, uint64_t as_of)
     return l && l->granted <= as_of ? l : NULL;
 }
 
-/* Only for the entry's first lease can the deletion of the keys be spread over several event loop
- * iterations (db/state/plan.h). That is enough, because the leader expires a lease with many keys
- * in an entry of its own. */
+/* Apply an entry that expires leases. Only the first lease's keys may take several event loop
+ * iterations to delete (db/state/plan.h). That is enough, because the leader expires a lease with
+ * many keys in an entry of its own. */
 static void apply_expire(struct state *s, const struct pb_lease_expire_request *r)
 {
     bool first = true;

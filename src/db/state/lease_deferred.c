@@ -51,7 +51,9 @@ bool deferred_turn(struct state *s)
 {
     if (!kv_is_deferring(s->kv))
         return s->deferred.entry_waits;
-    if (!s->deferred.entry_waits) /* if an entry waits, deferred_holds_entry calls step */
+    /* Write more tombstones. While a Raft entry waits for them, deferred_holds_entry does this
+     * instead. */
+    if (!s->deferred.entry_waits)
         step(s, s->opt.keys_at_once);
     return true;
 }
@@ -171,7 +173,7 @@ static bool entry_waits(const struct state *s, const struct raft_request *r)
     case RAFT_REQUEST_LEASE_EXPIRE:
         return wire_decode(&wire_lease_expire_request, r->body, &a, &m.expire) != RC_OK ||
                expiry_waits(s, &m.expire);
-    case RAFT_REQUEST_COMPACTION: /* could cancel watchers still waiting for the delete events */
+    case RAFT_REQUEST_COMPACTION: /* could cancel watchers that await the delete events */
     case RAFT_REQUEST_LIMITS_SET: /* this case and the next can activate per-user limits */
     case RAFT_REQUEST_AUTH_ENABLE:
         return true;

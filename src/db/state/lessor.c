@@ -277,7 +277,8 @@ static void gather(struct lessor *l, uint64_t now)
     for (struct timer *t = timers_take(&l->terms, now); t; t = timers_take(&l->terms, now)) {
         struct lease *lease = CONTAINER_OF(t, struct lease, term.timer);
         bool ends = lease->term.deadline_ns <= now;
-        /* A renewal is being committed, so do not propose an expiry or a checkpoint after it. */
+        /* A renewal of this lease is being committed. An expiry or a checkpoint must not follow it
+         * in the log, so look at the lease again later. */
         if (lease->term.clearing) {
             timer_start(&l->terms, t, now + RETRY_NS);
             continue;

@@ -6,7 +6,7 @@
 #include "db/state/inner.h"
 #include "db/state/meta.h"
 
-#define SORTS_ROLES 1 /* optional last byte of an entry that raises the feature level */
+#define SORTS_ROLES 1 /* last byte of an encoded struct level_raise, if sorts_roles is set */
 
 void level_raise_encode(const struct level_raise *r, struct buf *out)
 {

@@ -32,7 +32,8 @@ uint64_t limits_version(const struct state *s)
     return s->limits.version;
 }
 
-/* auth.enabled is included because enabling authentication does not increment auth.changes. */
+/* The sum includes auth->enabled, because enabling authentication does not increment
+ * auth->changes. */
 uint64_t limits_generation(const struct state *s)
 {
     return 2 * (s->limits.changes + s->auth->changes) + s->auth->enabled;

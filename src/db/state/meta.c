@@ -95,7 +95,7 @@ void meta_store(const struct meta *m, struct kv_flush *flush, struct buf *space)
     buf_append_u64(space, (uint64_t)m->marks.swept);
     buf_append_slice(space, m->conf);
     buf_append_u64(space, m->applied_ns);
-    const uint8_t *p = space->p; /* stable, because nothing more is appended */
+    const uint8_t *p = space->p; /* stays valid, because nothing more is appended */
     add(flush, META_APPLIED, slice_of(p, 24));
     add(flush, META_REVISION, slice_of(p + 24, 8));
     add(flush, META_COMPACTED, slice_of(p + 32, 8));

@@ -83,9 +83,10 @@ bool plan_delete(struct state *s, const struct pb_delete_range_request *r, bool 
     return true;
 }
 
-/* Read some more of the pairs that the prepared deletes must return as prev_kv. Returns true when
- * all are read, or when the response is known to be too large. The keys are taken from each
- * delete's prepared tombstones, which are exact even if the ranges overlap. */
+/* For the deletes that are being prepared, read some more of the pairs that they must return as
+ * prev_kv. Returns true when all are read, or when the response is known to be too large. The keys
+ * come from each delete's prepared tombstones, which list exactly the keys that it removes, even if
+ * the ranges overlap. */
 static bool read_previous(struct state *s)
 {
     struct previous *p = &s->previous;

@@ -104,9 +104,10 @@ enum rc state_restore(struct state *s, struct state_restored *out, struct err *e
      * continues from this database. */
     if (out->installed)
         pending_delete(&s->pending, TABLE_META, SLICE_LIT(META_INSTALLED));
-    /* For a new, restored or installed database, write no index checkpoint until an entry has been
-     * applied. A checkpoint causes a database commit, and the first commit declares that the WAL
-     * continues from this database. That is certain only after an entry has been applied. */
+    /* If the database is new, restored from a snapshot or received from the leader, write no index
+     * checkpoint until an entry has been applied. A checkpoint causes a database commit, and the
+     * first commit records that the WAL continues from this database. That is certain only after an
+     * entry has been applied. */
     if (out->installed || meta.applied_index == 0)
         checkpointer_wait_for(s->checkpointer, meta.applied_index + 1);
     buf_append_slice(&out->conf, meta.conf);
@@ -232,7 +233,7 @@ bool state_apply(struct state *s, uint64_t index, uint64_t term, struct slice bo
         s->author = r.username;
         answer->error = entry_level(r.field) > state_level(s)
                             ? ETCD_NOT_CAPABLE
-                            : alarm_refusal(s, r.field, 0); /* alarms come before auth */
+                            : alarm_refusal(s, r.field, 0); /* check alarms before permissions */
         if (answer->error == ETCD_OK)
             answer->error = auth_authorize(s, &who, r.field, r.body, &answer->denial);
         if (answer->error == ETCD_OK) {

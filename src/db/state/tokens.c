@@ -46,7 +46,8 @@ static void on_renewed(void *arg, const struct simple_token *token, bool used)
         tokens_save_revision(a);
     if (!used)
         return;
-    /* No entry is being applied, so nothing else would schedule a database commit for this row. */
+    /* Schedule a database commit for the token's row. Normally applying a Raft entry does that, but
+     * a token is used without one. */
     flush_note(s);
     if (a->tokens_used.n < SIMPLE_TOKENS_MAX * sizeof(uint64_t))
         buf_append_u64(&a->tokens_used, token->index);

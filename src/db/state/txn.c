@@ -93,7 +93,7 @@ static enum rc compare_holds(struct state *s, const struct pb_compare *c, bool *
     enum rc rc = RC_OK;
     if (c->target == PB_COMPARE_TARGET_VALUE || c->target == PB_COMPARE_TARGET_LEASE)
         rc = kv_each(s->kv, c->key, c->range_end, compare_one, &now);
-    else /* the index has these fields, and the value may not be in memory */
+    else /* the index has the version and revisions, so no value is read from disk */
         kv_each_key(s->kv, c->key, c->range_end, compare_indexed, &now);
     if (rc == RC_OK)
         rc = now.rc == RC_OK ? RC_OK : RC_CORRUPT;
@@ -232,7 +232,7 @@ static enum rc do_put(struct carrying *c, const struct pb_put_request *r,
     bool want = show || r->ignore_value || r->ignore_lease;
     enum rc rc = want ? kv_get(s->kv, r->key, &before) : RC_NOT_FOUND;
     bool had = rc == RC_OK;
-    if (had) { /* copied, because the bytes may move when the new revision is written */
+    if (had) { /* copy the old pair, because kv_put may move its bytes */
         buf_append_slice(&kept, before);
         rc = codec_key_value_parse(buf_slice(&kept), &old);
     }
@@ -352,8 +352,9 @@ static enum rc do_nested(struct carrying *c, const struct pb_txn_request *r, str
     static const struct pb_response_header empty = {0};
     codec_header(&empty, out); /* as in etcd, a nested transaction's header is empty */
     enum rc rc = do_txn(c, r, out);
-    /* Each enclosing transaction copies this response again. Count every large copy against the
-     * size limit, so that a response cannot be both deeply nested and large. */
+    /* Each enclosing transaction copies this response again. To bound that work, count every large
+     * copy against the response's size limit. A response then cannot be both deeply nested and
+     * large. */
     if (out->n > STATE_COPY_FREE && !take_room(c, out->n))
         buf_clear(out);
     return rc;

@@ -44,9 +44,9 @@ static void remove_row(void *pending, struct slice key)
     pending_delete(pending, TABLE_V2, key);
 }
 
-/* Return true if the next v2 entry must wait, because earlier v2 entries have used up this event
- * loop iteration's budget or left a removed directory to free. In that case also free a part of
- * that directory, because nothing else does so while the WAL is replayed at startup. */
+/* Return true if the next v2 entry must wait. It waits if earlier v2 entries have used up the work
+ * budget of this event loop iteration, or if a removed directory is not yet freed. Also free a part
+ * of that directory here, because nothing else does so while the WAL is replayed at startup. */
 static bool must_wait(struct state *s)
 {
     size_t nodes = s->opt.keys_at_once;

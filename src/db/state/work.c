@@ -5,7 +5,7 @@
 
 struct work {
     const struct kv *kv;
-    uint64_t dead; /* number of deleted keys that are still in the whole index */
+    uint64_t dead; /* deleted keys that the index still holds, in all ranges together */
     uint64_t max;  /* stop estimating once the number of visited keys exceeds this */
 };
 

@@ -152,8 +152,8 @@ static void sort_step(const struct v2_listing *l, struct walk *w)
         w->next = sorted_after(w->dir, &w->dir->children);
 }
 
-/* Return true if the work done so far is within the budget of `room` bytes. The work is `made`
- * bytes of output, plus V2_NODE_WORK for each node that was sorted or skipped. */
+/* Return true if the work done so far is within the budget `room`. The work is measured in bytes:
+ * `made` bytes of output, plus V2_NODE_WORK for each node that was sorted or skipped. */
 static bool fits(const struct walk *w, size_t made, size_t room)
 {
     return made + w->handled * V2_NODE_WORK <= room;
@@ -382,7 +382,8 @@ static void make_room(struct v2_store *s)
 
 void v2_listings_prepare(struct v2_store *s, struct node *n, struct slice path, bool goes)
 {
-    /* Bytes that all listings together may generate to preserve what this change overwrites. */
+    /* Each listing saves the old JSON of the nodes that this change affects. `room` is how many
+     * bytes all listings together may generate for that. */
     size_t room = V2_LISTING_KEPT_BYTES_MAX;
     list_each (item, &s->listings) {
         struct v2_listing *l = CONTAINER_OF(item, struct v2_listing, link);

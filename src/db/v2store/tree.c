@@ -95,7 +95,7 @@ struct node *v2_tree_find(const struct v2_store *s, enum v2_root root, struct sl
         return n;
     *code = n->is.dir ? V2_KEY_NOT_FOUND : V2_NOT_DIR;
     if (n->is.dir)
-        (void)v2_path_take(&rest); /* the error's cause includes the first missing name */
+        (void)v2_path_take(&rest); /* make *cause end with the first missing name */
     *cause = slice_of(path.p, path.n - rest.n);
     return NULL;
 }

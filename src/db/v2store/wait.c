@@ -158,9 +158,9 @@ static bool is_hidden(struct slice path, size_t from)
     return false;
 }
 
-/* Return true if an event in the history matches the waiter. Until the waiter has received an
- * event, use the rules of etcd's history search, which are looser than those for live events.
- * Hidden nodes match, and the removal of directory /a also matches a watch on /ab. */
+/* Return true if an event in the history matches the waiter. Until the waiter has received its
+ * first event, use the looser rules of etcd's history search. Under those rules, hidden nodes
+ * match, and the removal of directory /a also matches a watch on /ab. */
 static bool has_missed(const struct v2_waiter *w, const struct event *e)
 {
     struct slice path = path_of(w->group);

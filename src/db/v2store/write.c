@@ -17,8 +17,8 @@ struct write {
     struct buf *json;
 };
 
-/* Drop the response body if the values that it would contain, `bytes` in total, exceed the
- * request's size limit. */
+/* `bytes` is the total size of the values that the response would contain. If that exceeds the
+ * request's size limit, build no response body. */
 static void quote(struct write *w, size_t bytes)
 {
     if (w->r->room > 0 && bytes > w->r->room)
@@ -190,7 +190,8 @@ static bool set(struct write *w)
     struct slice rest;
     struct node *n = v2_tree_walk(w->s, w->r->root, w->path, &rest);
     if (rest.n > 0 && (w->r->refresh || !n->is.dir))
-        return find_node(w) != NULL; /* find_node reports the error */
+        /* The node does not exist, so find_node rejects the write and returns NULL. */
+        return find_node(w) != NULL;
     if (refuses_root(w))
         return false;
     if (rest.n > 0)

@@ -6,13 +6,13 @@
 
 #include <string.h>
 
-/* When a batch is copied to the output buffer, the buffer is written whenever it reaches this
- * size. */
+/* While a large batch is being copied to the output buffer, the buffer is written to the file each
+ * time it reaches this size. */
 #define WRITE_BYTES   (1u << 20)
 #define WITNESS_BYTES (WAL_HEAD_BYTES + WAL_ALIGN)
 #define BYTE_RECORD   (WAL_HEAD_BYTES + WAL_ALIGN) /* size of a record with a one-byte body */
-/* The smallest padding. Any larger multiple of WAL_ALIGN can be filled exactly, too
- * (put_padding). */
+/* Minimum size of the padding after a batch, in bytes. put_padding can produce this size, and every
+ * larger multiple of WAL_ALIGN. */
 #define GAP_MIN (2 * BYTE_RECORD + WAL_HEAD_BYTES + WAL_ITEM_BYTES)
 
 _Static_assert(WAL_PAGE_BYTES % DISK_DIRECT_ALIGN == 0, "pages can be written directly");
@@ -88,12 +88,12 @@ static size_t padding_of(const struct appender *a, uint64_t span)
     return wanted && gap >= GAP_MIN && end + gap <= a->header.size ? gap : 0;
 }
 
-/* Write exactly `gap` bytes of padding. The WAL format has no padding type, so the padding consists
- * of copies of the Raft hard state (term and vote), 24 bytes each.
+/* Write exactly `gap` bytes of padding. The WAL format has no record type for padding, so the
+ * padding is a record with copies of the Raft hard state (term and vote), 24 bytes each.
  *
- * That can leave 8 or 16 bytes unfilled. In that case, the first one or two bytes of the copies are
- * moved into one-byte records. Each such record makes the padding 32 bytes longer, which is one
- * copy plus 8 bytes. */
+ * If `gap` is not a multiple of 24, then 8 or 16 bytes remain. To fill them, move the first one or
+ * two bytes of that record's body into separate one-byte records. Each one-byte record takes 32
+ * bytes, so it replaces one copy and fills 8 more bytes. */
 static void put_padding(struct output *o, size_t gap, struct wal_hard_state hard)
 {
     AUTO(buf_fini) struct buf items = {0};

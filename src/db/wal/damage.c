@@ -37,8 +37,8 @@ static enum rc check_records(struct cursor *c, uint64_t *at, size_t bytes)
     return rc;
 }
 
-/* Verify a part of a segment. The file is opened again by name, because the server would also do
- * that after a restart. */
+/* Verify about `bytes` bytes of a segment, starting at offset *at. Open the file by name instead of
+ * using the open descriptor, to check that the server could still open it after a restart. */
 static enum rc check_segment(struct segments *s, const struct segments_found *found, uint64_t *at,
                              size_t bytes)
 {

@@ -210,9 +210,9 @@ static enum rc open_segment(struct segments *s, uint64_t seq, struct segment **o
     return rc;
 }
 
-/* Return true if the error means that the file is damaged. Running out of file descriptors, for
- * example, is not damage. A segment of another member or format is a mistake that the operator must
- * correct. */
+/* Return true if this error from opening a segment means that the file is damaged. Two examples of
+ * errors that are not damage: the process has run out of file descriptors, or the segment has
+ * another member's ID or another format. The operator must correct the latter. */
 static bool is_damage(enum rc rc)
 {
     return rc == RC_CORRUPT || rc == RC_IO || rc == RC_NOT_FOUND || rc == RC_PERMISSION;
@@ -232,11 +232,11 @@ static void push_unopened(struct segments *s, const struct listing *l, uint64_t 
 }
 
 /* Open the segment files from newest to oldest. Stop after a segment with the flag
- * WAL_SEGMENT_RESET, which makes all older ones obsolete.
+ * WAL_SEGMENT_RESET, which makes all older segments obsolete.
  *
- * Then find the segment with which the log begins: the one with the lowest first index, or the
- * newest of them if there is a tie. It replaces all entries of any older segments. Those still
- * exist only if their removal was interrupted. */
+ * Then find the log's first segment, which is the one with the lowest first index. If several have
+ * that index, choose the newest. Any older segments are obsolete too, and exist only because their
+ * removal was interrupted. */
 static enum rc open_segments(struct segments *s, const struct listing *l, struct err *err)
 {
     struct segment **found = mem_calloc(l->n, sizeof(struct segment *));
@@ -257,8 +257,9 @@ static enum rc open_segments(struct segments *s, const struct listing *l, struct
             start = k;
     if (is_damage(rc) && i < l->n && found[start]->header.first_index - 1 <= s->optional_index) {
         push_unopened(s, l, l->seqs[i] - 1);
-        /* Keep every opened segment, because the sequence numbers that follow the damaged segment
-         * must have no gap. segments_recover decides later where the log begins. */
+        /* The list now starts with a placeholder for the damaged segment. The sequence numbers in
+         * the list must be consecutive, so keep every opened segment. segments_recover decides
+         * later where the log begins. */
         start = i;
         rc = RC_OK;
     }
@@ -297,7 +298,8 @@ static enum rc take_entry(struct segments *s, const struct segment *seg, struct 
     return RC_OK;
 }
 
-/* Return true if the segment continues the segments that were read before it. */
+/* Return true if the segment with header `h` is a valid continuation of the log that has been read
+ * so far. */
 static bool joins(const struct segments *s, const struct wal_header *h, const struct recovered *out)
 {
     return h->batch == s->next_batch && h->first_index >= s->v[s->live]->header.first_index &&
@@ -474,9 +476,9 @@ enum rc wal_recover(struct segments *s, const struct wal_options *opt, struct re
     s->cluster_id = opt->cluster_id;
     s->member_id = opt->member_id;
     s->stored_index = opt->stored_index;
-    /* Recovery may skip a damaged segment that has no entries above optional_index. The newest
-     * segment must never be skipped. It counts as reaching up to index UINT64_MAX, so keep the
-     * limit below that. */
+    /* Recovery may skip a damaged segment if its last index is at most optional_index. The last
+     * index of the newest segment is taken to be UINT64_MAX. Keep optional_index below that value,
+     * so that the newest segment is never skipped. */
     s->optional_index = min_u64(max_u64(opt->optional_index, opt->stored_index), UINT64_MAX - 1);
     enum rc rc = segments_recover(s, opt->skip_index, rec, err);
     if (rc != RC_OK)

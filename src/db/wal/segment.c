@@ -333,9 +333,9 @@ static enum rc remove_one(struct segments *s, struct segment *seg, struct err *e
     return wal_dir_sync(s->env, s->dir, err);
 }
 
-/* Delete the segment files that recovery did not open because a newer segment was missing or
- * unreadable. The order does not matter: recovery goes from newest to oldest, so after a crash it
- * would stop at the same unreadable segment again. */
+/* Delete the old segment files that recovery never opened, because it had stopped at a missing or
+ * unreadable segment. The files can be deleted in any order. After a crash, recovery would stop at
+ * that same segment again, before it reaches them. */
 static void remove_unopened(struct segments *s)
 {
     for (; s->unopened_n > 0; s->unopened_n--) {

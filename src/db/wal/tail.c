@@ -10,9 +10,10 @@
 
 #define SEARCH_BYTES (256u << 10) /* bytes processed at once */
 
-/* Valid record headers that were found after the last complete batch. */
+/* The result of searching for valid record headers after the last complete batch. "The incomplete
+ * batch" below is the batch that should have come next. */
 struct remains {
-    /* offset of a record from a later batch than the incomplete one; 0 if none */
+    /* File offset of a record whose batch is newer than the incomplete batch; 0 if none. */
     uint64_t later_at;
     uint64_t end; /* end offset of the incomplete batch's last record; 0 if none */
 };
@@ -53,9 +54,9 @@ static enum rc search(struct cursor *c, uint64_t at, uint64_t batch, struct rema
     return rc;
 }
 
-/* Set *clear to whether the bytes at `at`, where the next record header would be, are all zero. The
- * writer normally zeroes them after each batch. It does not if the batch ends at a page boundary,
- * so *clear is always true there. */
+/* Check that the bytes at `at`, where the next record header would be, are all zero, and store the
+ * result in *clear. The writer zeroes these bytes after each batch, unless the batch ends at a page
+ * boundary. At a page boundary, skip the check and set *clear to true. */
 static enum rc head_is_clear(struct cursor *c, uint64_t at, bool *clear)
 {
     static const uint8_t zeros[WAL_HEAD_BYTES];

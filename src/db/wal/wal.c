@@ -137,8 +137,8 @@ static void seal(struct wal *w)
     begin_filling(w);
 }
 
-/* Start a new batch if adding data_bytes would make the current batch too large for a segment of
- * the minimum size. On a full disk, a larger segment could not be created. */
+/* Start a new batch if the current one, with data_bytes more, would not fit into a segment of the
+ * minimum size. It would need a larger segment, which cannot be created if the disk is full. */
 static void make_room(struct wal *w, size_t data_bytes)
 {
     uint64_t span = wal_batch_span(batch_body_bytes(w->filling) + WAL_ITEM_BYTES + data_bytes);
@@ -400,8 +400,8 @@ uint64_t wal_disk_bytes(const struct wal *w)
     return segments_disk_bytes(&w->segments);
 }
 
-/* Store a task's result, on the worker thread. A permanent failure is also recorded in the
- * segments, because the next task may run before the event loop sees the result. */
+/* Store a task's result, on the worker thread. Also record a permanent failure in s->failed,
+ * because the worker may start the next task before the event loop has seen this result. */
 static void run_end(struct task *t, enum rc rc)
 {
     struct segments *s = &t->wal->segments;
@@ -471,7 +471,7 @@ static void fail(struct wal *w, const struct task *t)
     }
 }
 
-/* If there is disk space again, return to WAL_OPEN and call on_room. */
+/* If the disk has space again, return to the state WAL_OPEN and call the on_room callback. */
 static void look_for_room(struct wal *w)
 {
     bool waits = w->flying && !w->write.busy;
