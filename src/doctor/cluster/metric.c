@@ -75,8 +75,9 @@ struct slice metric_line_label(const struct metric_line *line, const char *label
     return SLICE_LIT("");
 }
 
-/* Add a count to the bucket with this upper bound. The first label set on the page defines the
- * buckets; the counts of other label sets are added to them. */
+/* Add `count` to the histogram bucket whose upper bound is `upto`. A Prometheus histogram can have
+ * several series with different labels. The first series creates the buckets, and later series add
+ * their counts to the same buckets. */
 static void add_bucket(struct metric_histogram *h, double upto, double count)
 {
     size_t i = 0;
