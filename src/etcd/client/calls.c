@@ -101,7 +101,8 @@ struct err calls_failure(const struct calls *c)
     AUTO(buf_fini) struct buf text = {0};
     struct err err = {0};
     enum rc rc = calls_failed_with(c, ETCD_NO_SPACE) ? RC_NO_SPACE : RC_PROTOCOL;
-    /* For Snapshot and HashKV, etcd 3.4 sends its internal "auth:" errors with the code Unknown. */
+    /* Recognize authentication and permission errors. The prefix "auth: " is checked because etcd
+     * 3.4 sends such errors from Snapshot and HashKV with the gRPC code Unknown. */
     if (is_denied(c) || calls_failed_with(c, ETCD_USER_EMPTY) ||
         calls_failed_with(c, ETCD_AUTH_FAILED) ||
         slice_has_prefix(buf_slice(&c->status.text), SLICE_LIT("auth: ")))

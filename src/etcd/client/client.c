@@ -318,8 +318,8 @@ static enum rc attempt(struct client_unary *u, struct client_status *status)
     return status->code == GRPC_OK ? RC_OK : RC_CLOSED;
 }
 
-/* Decode a response without checking that its strings are valid UTF-8. etcd 3.4 stores and returns
- * user and role names that are not. */
+/* Decode a response without UTF-8 validation, because etcd 3.4 can store and return user and role
+ * names that are invalid UTF-8. */
 static enum rc decode_names(const struct wire_message *m, struct slice in, struct arena *arena,
                             void *response)
 {
@@ -354,8 +354,8 @@ static bool may_repeat(struct client_unary *u, const struct client_status *statu
     bool unseen = u->call && client_call_is_unprocessed(u->call);
     if (blocking_now_ns() >= u->deadline_ns || ++u->attempts == CLIENT_ATTEMPTS_MAX)
         return false;
-    /* A learner or a stalled member rejects a call without executing it, and another member may
-     * accept the call. */
+    /* A learner, or a member whose disk is stalled, rejects a call without executing it. It is safe
+     * to retry such a call on another member. */
     bool declined =
         client_status_is(status, ETCD_NOT_SUPPORTED_FOR_LEARNER) ||
         (status->code == GRPC_UNAVAILABLE && client_status_is(status, ETCD_NO_CONNECTION));
@@ -381,7 +381,7 @@ static void normalize_deadline(struct client_status *status, uint64_t deadline_n
 {
     if ((status->code == GRPC_DEADLINE_EXCEEDED || status->code == GRPC_CANCELED) &&
         blocking_now_ns() >= deadline_ns) {
-        buf_clear(&status->text); /* keep status->explain */
+        buf_clear(&status->text); /* replace only the text, not status->explain */
         buf_append_str(&status->text, "context deadline exceeded");
     }
 }

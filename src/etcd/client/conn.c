@@ -47,7 +47,7 @@ struct client_call {
     bool finished; /* the client will send no more messages */
     struct buf in;
     size_t taken; /* bytes of `in` that were already read */
-    size_t held;  /* received bytes whose flow-control credit is not returned yet */
+    size_t held;  /* received bytes for which the HTTP/2 window is not reopened yet */
     bool unprocessed;
     bool served;
     bool status_set;
@@ -191,7 +191,7 @@ static void abandon(struct client_call *call)
         http_stream_reset(call->stream, HTTP_RESET_CANCEL);
 }
 
-/* Cancel the call at its owner's request, without calling `changed`. */
+/* Cancel the call because the client code asked for it. The `changed` callback is not called. */
 static void cancel(struct client_call *call)
 {
     struct client_conn *c = call->conn;
@@ -211,7 +211,7 @@ static void on_data(struct http_handler *h, void *ctx, struct slice piece)
     struct client_call *call = ctx;
     buf_append_slice(&call->in, piece);
     call->held += piece.n;
-    if (call->kind == CALL_FOREIGN) /* the start of the body is enough for the error message */
+    if (call->kind == CALL_FOREIGN) /* not gRPC: the body's start is enough for the error */
         abandon(call);
     else
         replenish_window(call);
@@ -322,7 +322,7 @@ static void on_lost(struct http_handler *h, enum rc why, const char *text)
     struct client_conn *c = conn_of(h);
     enum rc rc = why == RC_PROTOCOL || why == RC_TIMEOUT ? why : RC_CLOSED;
     c->http = NULL;
-    /* With TLS 1.3, a rejected client certificate shows up only after the handshake. */
+    /* Add a TLS hint: with TLS 1.3, a client certificate is rejected only after the handshake. */
     if (!c->greeted && (c->secure || rc != RC_TIMEOUT))
         conn_fail_secure(c, rc, c->authority, text);
     else

@@ -67,8 +67,9 @@ void connector_reload(struct connector *k, size_t keep)
         k->conn = NULL;
     connector_fini(k);
     connector_init(k, old.loop, old.opt);
-    /* Keep the counter of connection attempts. Calls from earlier attempts may still be open, and
-     * their failures are recognized as outdated by this number. */
+    /* Keep `turn`, the number of the current connection attempt. Calls from earlier attempts may
+     * still be open. When such a call fails, its older number shows that the failure must be
+     * ignored. */
     k->turn = old.turn;
     if (keeps) {
         k->conn = old.conn;
@@ -127,8 +128,8 @@ void connector_call_failed(struct connector *k, unsigned turn, bool served,
     if (turn != k->turn)
         return;
     refusal(k, status, &err);
-    /* The server had responded on this call, so the endpoint was working. Count a failure only if
-     * the retry fails too. */
+    /* `served` means that the server responded on this call before the call failed. The endpoint
+     * was working, so count a success. If the retry fails too, that counts as a failure. */
     if (served)
         connector_call_succeeded(k);
     else
@@ -286,7 +287,8 @@ enum rc connector_ready(struct connector *k, bool proven)
 void connector_expire(struct connector *k)
 {
     struct err err = {0};
-    if (!k->conn) /* all endpoints have failed, which was already reported */
+    /* Without a connection, all endpoints have failed, and that has already been reported. */
+    if (!k->conn)
         return;
     (void)no_answer(k, &err);
     report_failure(k, err.text);

@@ -21,7 +21,7 @@ struct load {
     struct load_result *out;
     struct worker *workers;
     struct rng rng;
-    uint8_t *key; /* prefix, then key_len bytes */
+    uint8_t *key; /* buffer for a key: opt->prefix, followed by opt->key_len bytes */
     uint8_t *value;
     uint64_t start_ns;
     size_t started;
@@ -115,7 +115,8 @@ static void finish_put(struct load *l, struct worker *w)
     l->running--;
 }
 
-/* Return the total number of puts that may have been started by now. */
+/* Return how many puts in total are allowed to have started by the time `now`, given the limits on
+ * count, rate and duration. */
 static size_t allowance(const struct load *l, uint64_t now)
 {
     const struct load_options *opt = l->opt;

@@ -51,9 +51,8 @@ static bool drop_key(struct lock_waiter *c, bool stopped)
 
 void lock_waiter_close(struct lock_waiter *c)
 {
-    if (c->claims &&
-        /* If a signal has interrupted a call, delete the key that this waiter may have created. */
-        process_take_stop(client_loop_of(c->calls->client)->stop_fd))
+    /* If a signal has interrupted a call, delete the key that this waiter may have created. */
+    if (c->claims && process_take_stop(client_loop_of(c->calls->client)->stop_fd))
         (void)drop_key(c, true);
     client_session_free(c->session);
 }

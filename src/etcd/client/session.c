@@ -79,7 +79,8 @@ static void request(struct client_session *s)
 {
     if (s->renewing && client_renew_next(s->client, s->logins, &s->status) == RC_AGAIN)
         return;
-    s->renewing = false; /* even if the token renewal failed; the next request then fails too */
+    /* Continue even if the token renewal has failed. The next keep-alive request then fails too. */
+    s->renewing = false;
     if (!s->call && client_ready(s->client, METHOD_LEASE_KEEP_ALIVE) == RC_OK) {
         s->logins = client_logins(s->client);
         s->call = client_open(s->client, METHOD_LEASE_KEEP_ALIVE, s->expires_ns, true, &s->status);

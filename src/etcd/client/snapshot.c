@@ -11,7 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SECTOR      512 /* a database's size is a multiple of this; the SHA-256 hash follows */
+/* A snapshot is a database, whose size is a multiple of SECTOR, followed by its SHA-256 hash. */
+#define SECTOR      512
 #define SHA256_SIZE 32
 #define CONFIRM_NS  UINT64_C(3000000000)
 
@@ -111,7 +112,7 @@ enum rc client_snapshot_receive(struct client_snapshot *s, int fd)
         buf_append_str(&s->why, "could not write snapshot: context deadline exceeded");
         rc = RC_TIMEOUT;
     } else if (s->skips_learner && client_status_is(&c->status, ETCD_NOT_SUPPORTED_FOR_LEARNER)) {
-        (void)client_call_lost(c->client, call); /* selects the next endpoint */
+        (void)client_call_lost(c->client, call); /* switch to the next endpoint for the retry */
         rc = RC_AGAIN;
     } else if (rc == RC_OK && c->status.code != GRPC_OK) {
         s->call_failed = true;
@@ -143,7 +144,7 @@ static enum rc receive_whole(struct client_snapshot *s, int fd)
         buf_printf(&s->why, "sha256 checksum not found [bytes: %llu]", (unsigned long long)s->size);
         rc = RC_CORRUPT;
     }
-    /* fsync gives EINVAL for a pipe or a device */
+    /* Ignore EINVAL, which fsync returns for a pipe or a device. */
     if (rc == RC_OK && fsync(fd) < 0 && errno != EINVAL)
         rc = fail_with_errno(s, "could not fsync snapshot: ", "");
     return rc;

@@ -160,8 +160,8 @@ const char *client_v2_explanation(const struct client_v2 *c)
 
 /* ---- One attempt ---- */
 
-/* Set the hint that client_v2_explanation returns. A moat server sends one in the field "explain"
- * of a JSON error response. */
+/* Derive a hint for the user from an error response, and store it for client_v2_explanation. A moat
+ * server sends such a hint in the JSON field "explain". */
 static void note_explanation(struct client_v2 *c, const struct fetch_request *x)
 {
     struct json_lex lex = {.all = buf_slice(&x->body)};
@@ -295,9 +295,10 @@ static enum rc redirect(struct client_v2_call *call, struct err *why)
     return RC_AGAIN;
 }
 
-/* Return true while head_timeout_ms applies. That is normally until the response headers arrive,
- * but for a watch only until the request is sent. For a 5xx response, the timeout also covers the
- * body, which explains the error. */
+/* Return true while the timeout for the response headers (head_timeout_ms) applies. It ends:
+ * - normally, when the response headers arrive;
+ * - for a watch, when the request has been sent;
+ * - for a 5xx response, when the body with the error text has arrived. */
 static bool awaits_head(const struct client_v2_call *call)
 {
     if (call->exchange->status >= 500)

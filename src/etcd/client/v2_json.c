@@ -13,8 +13,9 @@ bool client_v2_json_element(struct client_v2_json *j, bool *first)
     return json_each(&j->lex, "[]", first);
 }
 
-/* Return true if the next value begins with one of these bytes. A null is consumed and gives false;
- * any other value is a type error. */
+/* Check the type of the next JSON value: return true if its first byte is one of `bytes`. If the
+ * value is null, consume it and return false. For any other value, record a type error and return
+ * false. */
 static bool begins(struct client_v2_json *j, const char *bytes)
 {
     if (json_take_word(&j->lex, "null"))

@@ -20,9 +20,9 @@ static void read_member(struct client_v2_json *j, struct client_v2_member *out)
     }
 }
 
-/* Fail with "unexpected status code N", and put the server's own message in f->last. This keeps the
- * error text the same as in etcd's client, which shows the server's message only when a membership
- * change gets status 404 or 409. */
+/* Fail with "unexpected status code N", the same text as in etcd's client, and put the server's own
+ * message in f->last. etcd's client shows the server's message only when a membership change gets
+ * status 404 or 409. */
 static enum rc unexpected(const struct client_v2_answer *answer, struct client_v2_failure *f)
 {
     struct err said = {0};

@@ -122,16 +122,18 @@ static enum rc give_up(struct client_watch *w, struct pb_watch_response *out, st
 }
 
 /* Return true if a learner has rejected the watch and there is another endpoint to try, which may
- * be a voting member. etcd's client retries this error for other calls. For a watch, it does so
- * only if the code is UNAVAILABLE, as in etcd 3.4. */
+ * be a voting member.
+ *
+ * etcd's client retries other calls that a learner rejects. It retries a watch only if the gRPC
+ * code is UNAVAILABLE, which is the code that etcd 3.4 sends. */
 static bool may_find_voter(struct client_watch *w)
 {
     return client_status_is(&w->status, ETCD_NOT_SUPPORTED_FOR_LEARNER) &&
            ++w->learners < client_endpoint_count(w->client);
 }
 
-/* The stream was lost, so reopen it unless the error is permanent. INTERNAL is permanent only if it
- * comes from a non-gRPC response, such as a proxy's HTTP 400. */
+/* The watch stream has ended. Reopen it unless the error is permanent. The gRPC code INTERNAL
+ * counts as permanent only if it comes from a non-gRPC response, such as a proxy's HTTP 400. */
 static enum rc stream_over(struct client_watch *w, struct pb_watch_response *out,
                            struct arena *arena)
 {

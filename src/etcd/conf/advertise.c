@@ -9,9 +9,10 @@
 #define CLIENT_FLAG "advertise-client-urls"
 
 /* Return true if the advertised URL is the default one, and may be replaced with this machine's
- * address. etcd replaces it even if the operator has explicitly set the flag to the default value.
- * moat does that only when started under the name etcd; `moat server` uses an explicit URL as
- * given. */
+ * address.
+ *
+ * If the operator has explicitly set the flag to its default value, etcd still replaces the URL.
+ * moat does the same when started under the name etcd, but `moat server` keeps the explicit URL. */
 static bool is_default(const struct conf_values *values, const char *flag,
                        const struct conf_urls *urls)
 {
@@ -38,9 +39,9 @@ static bool replace(struct conf_values *values, const char *flag, const struct c
     return true;
 }
 
-/* Return true if --initial-cluster lists the advertised peer URL. moat then does not replace a
- * default peer URL with this machine's address. etcd does replace it, and then fails to start
- * because the two no longer match. */
+/* Return true if --initial-cluster lists the advertised peer URL. In that case, moat keeps a
+ * default peer URL instead of replacing it with this machine's address. etcd replaces it, and then
+ * fails to start because the URL no longer matches --initial-cluster. */
 static bool is_listed(const struct conf *conf)
 {
     struct conf_member *members = NULL;

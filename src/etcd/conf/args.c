@@ -159,8 +159,9 @@ static enum rc check_conflicts(char *const *envp, struct conf_values *values, st
     return RC_OK;
 }
 
-/* Maximum edit distance at which a variable counts as misspelled. A distance of 2 would match
- * unrelated variables of container scripts, such as ETCD_BASE_DIR and ETCD_CONF_FILE. */
+/* An unknown environment variable counts as a misspelling if it is within this edit distance of a
+ * known one. A distance of 2 would match unrelated variables that container scripts set, such as
+ * ETCD_BASE_DIR and ETCD_CONF_FILE. */
 #define NEAR_EDITS 1
 
 static void note_misspelled_variable(struct slice key, const struct conf_flag *near,

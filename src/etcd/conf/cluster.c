@@ -194,9 +194,9 @@ enum rc conf_check_discovery(struct conf_values *values, const struct conf *conf
     return *conf->members_file ? check_members_file(conf, err) : RC_OK;
 }
 
-/* If --initial-cluster is empty, derive it from --name and --initial-advertise-peer-urls. Unlike
- * etcd, moat does this even if --name is not set; etcd then refuses to start with non-default peer
- * URLs. */
+/* If --initial-cluster is empty, derive it from --name and --initial-advertise-peer-urls. moat does
+ * this even without --name. etcd does not, so without --name it refuses to start with non-default
+ * peer URLs. */
 static void derive_cluster(struct conf *conf)
 {
     struct buf text = {0};

@@ -13,8 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A configuration file replaces all flags and variables. If a flag or variable sets the data
- * directory, return an allocated message that says the file overrides it. Otherwise return NULL. */
+/* With a configuration file, flags and environment variables are ignored. If one of them sets the
+ * data directory, return an allocated message that says that the file overrides it. Returns NULL if
+ * none does. */
 static char *find_unclear(const char *path, const struct conf_values *values, char *const *envp)
 {
     const struct conf_value *given = conf_values_given(values, "data-dir");
@@ -30,8 +31,8 @@ static char *find_unclear(const char *path, const struct conf_values *values, ch
 static enum rc read_file_alone(const char *path, char *const *envp, struct conf_values *values,
                                struct err *err)
 {
-    /* The flag --switch-from-etcd is an exception and still applies, so that an existing etcd
-     * configuration file needs no edit. */
+    /* Flags are ignored when a configuration file is used, except for --switch-from-etcd. That lets
+     * the operator use an existing etcd configuration file without editing it. */
     const struct conf_value *kept = conf_values_given(values, "switch-from-etcd");
     for (size_t i = 0; i < conf_flag_count; i++) {
         const struct conf_value *value = &values->v[i];

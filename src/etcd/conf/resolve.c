@@ -38,8 +38,8 @@
 #define RETENTION_HOURS_WARN   (10LL * 365 * 24)
 #define REQUEST_BYTES_SENSIBLE 1024
 
-/* Replace values that only some etcd releases accept with their standard spelling. Empty values
- * typically come from configuration templates. */
+/* Some etcd releases accept nonstandard flag values, such as "warning" or an empty string. Replace
+ * those with the standard values. Empty values typically come from configuration templates. */
 static void accept_etcds_spellings(struct conf_values *values)
 {
     static const struct {
@@ -60,8 +60,8 @@ static void accept_etcds_spellings(struct conf_values *values)
     }
 }
 
-/* Validate some of the flags that take one of a fixed set of words (CONF_CHOICE): those that etcd
- * checks only after it has read all flags. */
+/* Validate the flags that take one of a fixed set of words (CONF_CHOICE) and that etcd checks only
+ * after it has read all flags. */
 static enum rc check_choices(const struct conf_values *values, struct err *err)
 {
     for (size_t i = 0; i < conf_flag_count; i++) {
@@ -448,7 +448,8 @@ static enum rc resolve_compaction(struct conf_values *values, struct conf *conf,
                        "duration such as 1h30m (--auto-compaction-retention)",
                        conf->auto_compaction_retention);
     bool mismatched = !number && !periodic && value > 0;
-    if (mismatched && conf->switch_from_etcd) /* etcd already ran with these settings */
+    /* When switching from etcd, only warn, because etcd already ran with these settings. */
+    if (mismatched && conf->switch_from_etcd)
         conf_note(&values->notes, LOG_WARN,
                   "--auto-compaction-retention=%s keeps %lld revisions, as in etcd; for a "
                   "duration, set --auto-compaction-mode=periodic",
@@ -483,10 +484,12 @@ static enum rc check_states(struct conf_values *values, const struct conf *conf,
     return RC_OK;
 }
 
-/* If no data directory is set, use NAME.etcd. The setting may also be empty by accident, for
- * example because a script's variable is unset or a full disk has truncated the configuration file.
- * If that seems to be the case, fail unless NAME.etcd exists, so that the server does not start
- * with an empty database instead of the real one. */
+/* If no data directory is set, use NAME.etcd.
+ *
+ * The setting may be missing by accident, for example because a script's variable is unset, or
+ * because a full disk has truncated the configuration file. If that seems likely and NAME.etcd does
+ * not exist, fail. The server would otherwise start with an empty database instead of the real
+ * one. */
 static enum rc derive_data_dir(struct conf_values *values, struct conf *conf, struct err *err)
 {
     static const char *const places[] = {"data-dir", "config-file", "name"};

@@ -121,8 +121,8 @@ enum rc conf_path_check(const char *path, struct err *err)
 }
 
 /* Reject a path or member name with invisible or stray characters, because the server would start
- * with an empty database in the wrong directory. If that directory exists, the error message tells
- * the user to rename it. */
+ * with an empty database in the wrong directory. If a directory with the faulty name already
+ * exists, the error message tells the user to rename that directory too. */
 static enum rc check_data_location(const struct conf_flag *flag, const char *text, struct err *err)
 {
     struct err why = {0};

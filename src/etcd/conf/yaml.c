@@ -110,8 +110,9 @@ static enum rc node_text(struct reader *r, const struct conf_flag *flag, const c
     return rc;
 }
 
-/* Reject an unquoted multi-line value for a flag that locates the data. If the next line is
- * indented and lacks its colon, YAML appends that line to the value. */
+/* Reject an unquoted multi-line value for a setting that determines where the data is, such as
+ * data-dir. This catches a typo: if the line after the setting is indented and lacks its colon,
+ * YAML treats that line as part of the value. */
 static enum rc check_lines(struct reader *r, const struct conf_flag *flag, const char *path,
                            const struct yml_node *node)
 {
@@ -208,10 +209,11 @@ static enum rc check_key(struct reader *r, const struct yml_node *key)
     return RC_OK;
 }
 
-/* Handle a key whose value is null. That normally keeps the default. For a path, it counts as an
- * explicit empty value instead, because a template may have failed to fill it in. YAML also reads
- * "~" as null, but the user probably meant the home directory, so "~" goes through the usual path
- * validation. */
+/* Handle a key whose value is null. Most settings then keep their default. A path is set to an
+ * explicit empty value instead, because a template may have failed to fill it in.
+ *
+ * YAML also reads "~" as null. For a path, the user probably meant the home directory, so pass "~"
+ * to the usual path validation. */
 static enum rc read_null(struct reader *r, const struct conf_flag *flag, const char *path,
                          const struct yml_node *node)
 {
@@ -224,7 +226,8 @@ static enum rc read_null(struct reader *r, const struct conf_flag *flag, const c
     return RC_OK;
 }
 
-/* etcd ignores an empty string for these keys. */
+/* Return true if the key is discovery-fallback or proxy, and its value is an empty string. etcd
+ * ignores such a value. */
 static bool is_unset_choice(const struct conf_flag *flag, const struct yml_node *node)
 {
     static const char *const names[] = {"discovery-fallback", "proxy", NULL};
@@ -247,8 +250,9 @@ static enum rc read_pair(struct reader *r, const char *prefix, const struct yml_
                        "%s:%u: the takeover cannot be held in this file: remove the key %s, and "
                        "set the environment variable " CONF_HOLD_VARIABLE "=true",
                        r->path, key->at.line, path);
-    /* etcd reads these keys directly into its TLS structs, and enforces any CRL or allowed names in
-     * them. Ignoring the keys would silently drop those restrictions. */
+    /* When moat replaces etcd, reject the keys ClientTLSInfo and PeerTLSInfo. etcd enforces any CRL
+     * or allowed names under these keys, so ignoring them would silently drop those
+     * restrictions. */
     if ((strcasecmp(path, "ClientTLSInfo") == 0 || strcasecmp(path, "PeerTLSInfo") == 0) &&
         value->n > 0 && (r->values->as_etcd || conf_values_given(r->values, "switch-from-etcd")))
         return err_set(r->err, RC_UNSUPPORTED,

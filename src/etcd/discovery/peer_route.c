@@ -19,9 +19,9 @@ bool peer_route_is_published(const struct conf *conf)
     return *conf->pki == '/' && !has_ssh_flags(conf) && access(hosts, F_OK) == 0;
 }
 
-/* Connect to peers over SSH, with the host keys and the private key in the --pki directory.
- * ssh_config is ignored, because it is meant for the machine's other users, and a change to it must
- * not cost the cluster its quorum. */
+/* Connect to peers over SSH, with the host keys and the private key in the --pki directory. Ignore
+ * ssh_config: it is meant for the machine's other users, and a change to it must not disconnect the
+ * members and cause a loss of quorum. */
 static enum rc use_published(struct io_loop *loop, const struct conf *conf, struct err *err)
 {
     AUTO(mem_free_at) char *hosts = mem_printf("%s/" ROUTE_HOSTS_FILE, conf->pki);

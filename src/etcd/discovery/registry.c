@@ -58,9 +58,9 @@ static enum rc await_others(struct meeting *m, uint64_t index, const struct regi
 
 /* All members have registered, so write the member list to out.
  *
- * A member that has lost its data and starts again also gets here, because its old entry still
- * exists. Normally the other members then reject it (server/run/join.h). In a single-member cluster
- * nobody can, so this function rejects it. */
+ * A member that restarts after losing its data also gets here, because its old entry still exists.
+ * Normally the other members reject such a member (server/run/join.h). A single-member cluster has
+ * no other members, so this function returns the error. */
 static enum rc conclude(const struct meeting *m, const struct registrants *registrants, size_t size,
                         struct buf *out, struct err *err)
 {

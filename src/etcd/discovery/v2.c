@@ -49,7 +49,8 @@ static enum rc call(struct v2 *v, struct client_v2_op op, struct arena *arena,
                     struct client_v2_event *out)
 {
     op.prefix = (const char *)v->url.path.p;
-    op.quorum = true; /* a lagging server may not have this member's entry yet */
+    /* Use quorum reads, because a lagging server may not have this member's entry yet. */
+    op.quorum = true;
     op.deadline_ns = search_deadline(v->is.search);
     return client_v2_keys(v->client, &op, arena, out, &v->failure);
 }
@@ -166,7 +167,8 @@ struct registry *registry_v2_new(struct search *s, struct err *err)
     struct service_url proxy = {0};
     v->is = (struct registry){.ops = &ops, .search = s, .once = true};
     if (read_flags(v, &proxy, err) == RC_OK)
-        v->tls = search_tls(s, "http/1.1", err); /* an http URL may redirect to https */
+        /* Set up TLS even for an http URL, which may redirect to https. */
+        v->tls = search_tls(s, "http/1.1", err);
     if (!v->tls) {
         free_v2(&v->is);
         return NULL;

@@ -102,8 +102,9 @@ struct slice access_user(const struct rpc_access *a, const struct http_peer *pee
 }
 
 /* Return true if the request has a header that browsers add, and that web pages can neither set nor
- * remove. A browser presents its client certificate on behalf of any page, so a hostile page could
- * otherwise act as the user (cross-site request forgery). */
+ * remove. The client certificate of such a request must not identify a user. A browser presents its
+ * certificate on behalf of any page, so a hostile page could act as that user (cross-site request
+ * forgery). */
 static bool is_from_browser(const struct http_request *request)
 {
     static const char *const names[] = {"origin", "sec-fetch-site", "sec-fetch-mode",

@@ -85,8 +85,8 @@ static void free_if_done(struct rpc_call *call)
 
 static void make_progress(struct rpc_call *call);
 
-/* Protect the call from being freed until the matching leave, so that callbacks may do anything
- * with the call. */
+/* Keep the call from being freed until the matching leave(). In between, it is safe to run
+ * callbacks that may end the call. */
 static void enter(struct rpc_call *call)
 {
     call->in.busy++;
@@ -176,7 +176,7 @@ void rpc_reply(struct rpc_call *call, struct buf *body)
     } else {
         mark_answered(call, GRPC_OK);
         counts_send(call, body->n - RPC_FRAME_LEN);
-        if (body->cap - body->n > RPC_QUEUED_MAX) { /* unused capacity costs budget too */
+        if (body->cap - body->n > RPC_QUEUED_MAX) { /* shrink: spare capacity counts as used */
             body->p = mem_realloc(body->p, body->n);
             body->cap = body->n;
         }
@@ -204,8 +204,8 @@ static void cut_short(struct rpc_call *call)
     end_source(call);
 }
 
-/* Return how many bytes of a large response may be queued for sending. The limit starts low and
- * grows while the client keeps up. All large responses together should fit in the CPU caches. */
+/* Return how many bytes of a large response may be queued. The limit starts low and grows while the
+ * client keeps up. It is capped so that all large responses together fit in the CPU caches. */
 static size_t ahead(const struct rpc_call *call)
 {
     const struct rpc_server *s = call->server;
@@ -567,7 +567,7 @@ void rpc_end_streams(struct rpc_server *s, enum etcd_error error,
     }
 }
 
-/* End only streaming calls. Unary calls have their own timeout, or do not wait for a leader. */
+/* End only streaming calls. A unary call has its own timeout, or does not wait for a leader. */
 void rpc_refuse_leaderless(struct rpc_server *s, enum grpc_code code, const char *text,
                            const char *explain)
 {

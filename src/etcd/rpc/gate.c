@@ -46,9 +46,9 @@ void rpc_gate_each_stream(struct rpc_server *s, void (*fn)(void *arg, struct rpc
     }
 }
 
-/* Record the call's current memory use on its HTTP stream. A call closes as soon as its last
- * response is queued, but the stream may still have to send that response. The last recorded amount
- * therefore stays charged to the stream. */
+/* Record the call's current memory use on its HTTP stream. The amount is kept there because the
+ * stream outlives the call: a call closes as soon as its last response is queued, and the stream
+ * holds that response until it is sent. */
 void gate_account(const struct rpc_call *call)
 {
     const struct call_inner *in = &call->in;
@@ -69,9 +69,9 @@ bool gate_announce(const struct rpc_server *s, void *call, size_t bytes)
     return !s->opt.gate->holds_large(s->opt.gate, call, bytes);
 }
 
-/* Return the ID by which requests are grouped for fair scheduling; by default it identifies the
- * connection. `call` is used only if opt.gate is set. Otherwise it may not be a struct rpc_call at
- * all (see rpc_options.dispatch). */
+/* Return the ID by which requests are grouped for fair scheduling. By default, the ID identifies
+ * the connection. `call` is used only if opt.gate is set, because without opt.gate it may point to
+ * another type than struct rpc_call (see rpc_options.dispatch). */
 uint64_t gate_origin(const struct rpc_server *s, const void *call, struct http_stream *stream)
 {
     return s->opt.gate && call ? rpc_call_origin(call) : (uintptr_t)http_stream_conn(stream);

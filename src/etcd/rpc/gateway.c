@@ -340,7 +340,7 @@ static void on_end(struct exchange *x)
     if (g->ignoring)
         return;
     if (g->span.begun) {
-        deliver(g); /* the decoder reports the incomplete JSON value */
+        deliver(g); /* the body ended inside a JSON value; the decoder reports that error */
     } else if (g->method->serve && open_call(g)) {
         hand_over(g, &none); /* an empty body is an empty message */
         return;

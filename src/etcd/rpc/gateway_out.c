@@ -292,8 +292,8 @@ static void send_message(void *transport, struct buf *body, bool last)
         buf_append_str(&text, "{\"result\":");
     enum rc rc = json_encode(g->method->spec->response, message, &text);
     buf_fini(body);
-    /* Encoding can hit the nesting limit even though the request was within it, because a response
-     * can be nested one level deeper. */
+    /* JSON encoding can fail at the nesting limit. A response can be nested one level deeper than
+     * its request, so this can happen even for a valid request. */
     if (rc != RC_OK) {
         buf_fini(&text);
         g->ignoring = true;
@@ -381,7 +381,7 @@ static void send_part(void *transport, struct buf *part, bool last)
         good = json_encoder_end(&g->encoder, &text) == RC_OK;
     if (text.n > 0)
         add(g, &text, bytes);
-    else if (g->call) /* the part did not complete a field, so there is no output */
+    else if (g->call) /* no JSON yet; count the bytes as sent, for flow control */
         credit_add(&g->server->credits, &g->credit, bytes);
     g->response = last && good ? RESPONSE_STARTED : RESPONSE_MID_MESSAGE;
     g->ended = last && good;
@@ -392,9 +392,9 @@ static void send_part(void *transport, struct buf *part, bool last)
         finish(g);
 }
 
-/* Return true if an error must abort the HTTP body instead of ending it normally. This applies to
- * streams whose messages are parts of one result. A script that saves such a result checks curl's
- * exit status, and would not notice an error in the last line. */
+/* Return true if an error must abort the HTTP response, instead of being sent as its last line.
+ * This applies to streams whose messages are parts of one result. A script that saves such a result
+ * checks curl's exit status, and would not notice an error in the last line. */
 static bool is_torn(const struct gateway *g)
 {
     const struct rpc_stream_ops *stream = g->method->stream;

@@ -49,7 +49,8 @@ void grpc_refuse(struct http_stream *stream, unsigned http_status, enum grpc_cod
     size_t n = ARRAY_LEN(response_headers);
     status_init(&h, code, text, explain);
     memcpy(all, response_headers, sizeof(response_headers));
-    if (code == GRPC_UNIMPLEMENTED) /* the cause may be an unsupported grpc-encoding */
+    /* The client may have used an unsupported grpc-encoding, so list the supported encodings. */
+    if (code == GRPC_UNIMPLEMENTED)
         all[n++] =
             (struct http_header){SLICE_LIT("grpc-accept-encoding"), SLICE_LIT("identity,gzip")};
     memcpy(all + n, h.v, h.n * sizeof(*h.v));

@@ -78,7 +78,8 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
             call->token = arena_copy(&call->arena, token);
         if (o->name.n > 0)
             call->name = arena_copy(&call->arena, o->name);
-        /* Keep the peer's address, because a login may fail after its client has disconnected. */
+        /* Copy the peer's address too. A failed login needs the address, and the client may have
+         * disconnected by then. */
         if (o->internal || o->method->spec->secret)
             call->in.peer = arena_copy(&call->arena, o->peer);
         return;

@@ -112,10 +112,13 @@ static void charge(struct grpc *g)
     http_stream_buffered(g->exchange.stream, held);
 }
 
-/* Return true if the buffered request bytes fit into the memory budget. A client stream may always
- * buffer up to SMALL_MAX bytes, because ending it would make the client recreate its watches, which
- * costs more. If the message is complete (`whole`), it is not charged to the budget here, because
- * its receiver does that right afterwards. */
+/* Return true if the buffered request bytes fit into the memory budget.
+ *
+ * A client stream may always buffer up to SMALL_MAX bytes. Ending the stream would cost more,
+ * because the client would recreate its watches.
+ *
+ * `whole` means that the message is complete. Such a message is checked but not charged to the
+ * budget here, because the call charges it on delivery. */
 static bool afford(struct grpc *g, bool whole)
 {
     const struct http_budget *budget = g->server->opt.budget;
@@ -133,8 +136,8 @@ static void deadline_passed(struct timer *t)
     struct grpc *g = CONTAINER_OF(t, struct grpc, deadline);
     const struct rpc_options *opt = &g->server->opt;
     const char *why = opt->stalled ? opt->stalled(opt->arg) : NULL;
-    /* The timer fired early on purpose (see start_deadline), but no problem is known. Wait until
-     * the real deadline. */
+    /* The timer fires slightly before the deadline, so that a stalled server can report why it is
+     * stalled (see start_deadline). If there is nothing to report, wait until the real deadline. */
     if (!why && g->margin_ns > 0) {
         env_after(opt->env, &g->deadline, g->margin_ns);
         g->margin_ns = 0;
@@ -144,8 +147,9 @@ static void deadline_passed(struct timer *t)
 }
 
 /* Start the timer for the call's deadline. For a unary call, the timer fires slightly early, so
- * that a stalled server can send the reason while the client is still listening. Go clients are
- * excluded: after an early error, etcd's clientv3 would retry the request, even a write. */
+ * that a stalled server can report why it is stalled before the client gives up. For Go clients,
+ * the timer does not fire early: after an early error, etcd's clientv3 would retry the request,
+ * even a write. */
 static void start_deadline(struct grpc *g, const struct http_request *request, uint64_t timeout_ns)
 {
     const struct rpc_options *opt = &g->server->opt;
@@ -242,7 +246,7 @@ struct exchange *request_begin(struct rpc_server *s, struct http_stream *stream,
         http_stream_class(stream, HTTP_CLASS_URGENT);
     if (timeout_ns != NO_TIMEOUT)
         start_deadline(g, request, timeout_ns);
-    charge(g); /* an idle stream costs memory, too */
+    charge(g); /* charge the memory budget now, because even an idle stream uses memory */
     open_call(g, request);
     return &g->exchange;
 }
@@ -336,7 +340,9 @@ static void hand_over(struct grpc *g)
     g->head_n = 0;
     g->head_done = false;
     finish_admission(g);
-    charge(g); /* stop counting the message here; its receiver counts it from now on */
+    /* The message no longer counts as this stream's memory. The call charges it to the budget from
+     * now on. */
+    charge(g);
     g->server->opt.dispatch->message(g->call, &message);
 }
 
@@ -482,7 +488,8 @@ static void on_data(struct exchange *x, struct slice piece)
 {
     struct grpc *g = CONTAINER_OF(x, struct grpc, exchange);
     struct slice rest = g->waiting.n > 0 && !ignores_input(g) ? piece : take(g, piece);
-    /* Unparsed bytes are not acknowledged, so they keep the client's flow-control window closed. */
+    /* Keep the unparsed bytes for later. Reopen the client's flow-control window only for the bytes
+     * that were parsed. */
     buf_append_slice(&g->waiting, rest);
     consumed(g, piece.n - rest.n);
     if (rest.n > 0 && !afford(g, false))

@@ -156,7 +156,8 @@ static bool redirect_classic(const struct rpc_server *s, struct http_stream *str
     return true;
 }
 
-/* A quick check that avoids clean_path for most paths. */
+/* Return true if the path may need normalizing. This quick check avoids calling clean_path for most
+ * paths. */
 static bool may_be_unclean(struct slice path)
 {
     for (size_t i = 1; i < path.n; i++)
@@ -211,7 +212,9 @@ bool route_refuse(const struct rpc_server *s, struct http_stream *stream,
     const struct http_peer *peer = http_conn_peer(http_stream_conn(stream));
     struct slice foreign = {0};
     struct rpc_http_reply reply = {.status = 200};
-    if (!peer->tls) /* TLS already prevents DNS rebinding */
+    /* Check the Host header against DNS rebinding. TLS already prevents that attack, so TLS
+     * connections need no check. */
+    if (!peer->tls)
         foreign = access_foreign_host(&s->opt.access, request);
     if (has_ignored_cert_name(s, peer, request)) {
         reply.status = 400;

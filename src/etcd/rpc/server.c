@@ -68,7 +68,8 @@ static bool unescape(struct http_exchange *h)
     return good;
 }
 
-/* `request` is the request as received, with its path still percent-encoded. */
+/* Pass a non-gRPC request to the JSON gateway or to a plain route. `request` still has its
+ * percent-encoded path. `good` is false if that path could not be decoded. */
 static void serve_http(struct rpc_server *s, struct http_exchange *h,
                        const struct http_request *request, bool good)
 {
