@@ -23,8 +23,8 @@ static void name_servers(const struct __res_state *state, struct dns_answer *out
     }
 }
 
-/* Return the reason why a query failed. The buffer holds the last response received, even if the
- * resolver rejected that response. */
+/* Return the reason why a query failed. a->bytes holds the last DNS response that was received,
+ * even if the resolver rejected that response. */
 static const char *why_none(struct dns_answer *a, int h_error, int errnum)
 {
     const HEADER *last = (const void *)a->bytes;

@@ -71,8 +71,9 @@ static int by_priority(const void *a, const void *b)
     return x->priority != y->priority ? x->priority - y->priority : x->weight - y->weight;
 }
 
-/* Weighted selection as in RFC 2782. Records of weight 0 are sorted first, because otherwise they
- * could never be selected before the others. */
+/* Sort the records by priority, and order those of equal priority by weighted random selection (RFC
+ * 2782). Before the selection, records of weight 0 are placed first, which gives them a small
+ * chance of being selected before the others. */
 void srv_order(struct srv *all, size_t n, struct rng *rng)
 {
     qsort(all, n, sizeof(*all), by_priority);

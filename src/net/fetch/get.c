@@ -20,7 +20,7 @@ enum rc fetch_get(struct blocking_loop *loop, const struct fetch_endpoint *at,
     enum rc rc = x->rc == RC_AGAIN ? RC_TIMEOUT : x->rc;
     if (rc == RC_OK)
         buf_append_slice(out, buf_slice(&x->body));
-    else if (rc == RC_CLOSED || rc == RC_PROTOCOL) /* these messages do not name the endpoint */
+    else if (rc == RC_CLOSED || rc == RC_PROTOCOL) /* add the endpoint, which x->why omits */
         err_set(err, rc, "%s: %s", at->text, x->why.text);
     else if (rc != RC_TIMEOUT)
         err_set(err, rc, "%s", x->why.text);

@@ -103,7 +103,7 @@ static void conn_close(struct fetch_pool_conn *conn)
     if (conn->stream)
         http_stream_reset(conn->stream, HTTP_RESET_CANCEL);
     if (conn->stream && conn->socket &&
-        forwards(conn->pool)) /* abort: the server may have stopped reading the request */
+        forwards(conn->pool)) /* abort, because the server may have stopped reading */
         io_conn_abort(conn->socket);
     else if (conn->http)
         http_conn_shutdown(conn->http);

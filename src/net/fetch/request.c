@@ -200,7 +200,8 @@ static void request_destroy(struct request *x)
     free(x);
 }
 
-/* Take the oldest usable connection to `at` from the list, and close all older ones. */
+/* Remove idle connections from the list, oldest first, until one is a usable connection to `at`,
+ * and return that one. Close the connections that were skipped. */
 static struct request *take_idle(struct list *kept, const struct fetch_endpoint *at)
 {
     for (struct list *item; kept && (item = list_pop(kept));) {

@@ -19,8 +19,8 @@ static const struct http_conn *conn_of_const(const struct layer *l)
 
 void http_conn_wake(struct http_conn *c)
 {
-    /* The layer below may be missing if a client's connection is not established yet, or if a
-     * handler uses a stream while the connection is closing its other streams. */
+    /* There may be no lower layer to wake. A client's connection may not be established yet, or the
+     * connection may be closing its streams while a handler still uses one of them. */
     if (c->layer.below && c->state != HTTP_CONN_CLOSED)
         c->layer.below->wake(c->layer.below);
 }
@@ -132,8 +132,9 @@ static enum rc conn_feed(struct layer *l, struct slice in)
 {
     struct http_conn *c = conn_of(l);
     const struct http_budget *b = c->budget;
-    /* If the memory budget is over three quarters used, close the connection that holds the most.
-     * That helps only if connections hold a large share, here over a quarter of the budget. */
+    /* If more than three quarters of the memory budget are used, close the connection that holds
+     * the most memory. Do this only if all connections together hold more than a quarter of the
+     * budget, because closing one would not help otherwise. */
     if (b && b->evicts && b->used > b->max / 4 * 3 && c->conns && c->conns->weight > b->max / 4)
         evict_heaviest(c->conns);
     return c->state != HTTP_CONN_OPEN ? RC_CLOSED : c->proto->feed(c, in);
@@ -158,7 +159,9 @@ void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
 {
     if (c->lost)
         return;
-    c->lost = true; /* set first, so that on_close callbacks send no new request here */
+    /* Set this first, so that the streams' on_close callbacks do not send a new request on this
+     * connection. */
+    c->lost = true;
     end_streams(c);
     c->handler->ops->client->on_lost(c->handler, why, text);
     http_conn_finish(c);
@@ -167,7 +170,8 @@ void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
 static void conn_close(struct layer *l, enum rc why)
 {
     struct http_conn *c = conn_of(l);
-    /* A half-close counts as a disconnect, because gRPC and v2 clients never half-close. */
+    /* Close the connection even if the peer has closed only its sending side (a TCP half-close).
+     * gRPC and v2 clients never half-close, so that counts as a disconnect. */
     c->state = HTTP_CONN_CLOSED;
     timer_stop(c->env->timers, &c->timer);
     timer_stop(c->env->timers, &c->pause);

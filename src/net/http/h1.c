@@ -92,7 +92,7 @@ static void begin_request(struct h1 *h, size_t n)
     if (h->state == H1_READY)
         http_stream_end(s);
     else if (h->state == H1_BODY && h->head.expect_continue && s->status == 0) {
-        h->head.expect_continue = false; /* the client will now send the body */
+        h->head.expect_continue = false; /* after 100 Continue, the client will send the body */
         buf_append_str(&h->out, "HTTP/1.1 100 Continue\r\n\r\n");
     }
 }
@@ -308,9 +308,10 @@ void h1_response_done(struct h1 *h)
         h1_move(h, H1_HEAD);
     else if (!h->head.expect_continue && !h->close_after && h->body_left <= H1_DRAIN_MAX)
         h1_move(h, H1_DRAIN);
-    /* The unread body is too large to drain, or the client is waiting for 100 Continue and may send
-     * either the body or another request next. */
     else
+        /* Close the connection if the unread request body is too large to discard. Also close it if
+         * the client is waiting for 100 Continue, because its next bytes could be either the body
+         * or a new request. */
         h->close_after = true;
     http_conn_timer(c, h->state == H1_DRAIN ? c->limits.preface_ms : c->limits.idle_ms);
     if (h->close_after)
@@ -354,7 +355,8 @@ void h1_consumed(struct http_stream *s, size_t n)
     http_conn_wake(s->conn);
 }
 
-/* The window has grown, so resume reading if it was paused. */
+/* Called after http_stream_expect has enlarged the stream's receive window. Resume reading if it
+ * was paused. */
 void h1_expect(struct http_stream *s)
 {
     h1_consumed(s, 0);
@@ -407,8 +409,8 @@ struct h1 *h1_new(struct http_conn *c, const struct http_proto *proto)
 {
     struct h1 *h = mem_zalloc(sizeof(*h));
     h->conn = c;
-    /* Do not start the timeout for the first headers here. On a server, sniff.c has already started
-     * it. On a client, the caller sets its own deadlines. */
+    /* Mark the timeout for the first headers as already running, so that h1_run does not start it.
+     * On a server, sniff.c has started it. On a client, the caller sets its own deadlines. */
     h->head_timed = true;
     c->h1 = h;
     c->proto = proto;

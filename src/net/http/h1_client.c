@@ -22,7 +22,8 @@ void h1_client_begin_response(struct h1 *h, size_t n)
         return;
     }
     http_stream_respond(s);
-    if (s->status < 200 || h->state == H1_DEAD) /* interim response, or reset by the handler */
+    /* Stop here for an interim (1xx) response, or if the handler has reset the stream. */
+    if (s->status < 200 || h->state == H1_DEAD)
         return;
     h->close_after |= !h->head.keep_alive;
     h->body_left = h->head.framing == H1_TO_END ? UINT64_MAX : h->head.length;

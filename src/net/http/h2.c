@@ -20,13 +20,16 @@ void h2_exceed(struct h2 *h, const char *limit)
     h->limit = limit;
 }
 
-/* Rate-limit requests that the peer resets (CVE-2023-44487), or makes the server reset
- * (CVE-2025-8671), before they are answered. Such a request costs the peer 20 bytes, but makes the
- * server start a call, and no limit on open streams or unread responses applies to it.
+/* Count a request that was reset before it was answered. Returns false if the peer exceeds the rate
+ * limit on resets.
+ *
+ * The peer can send a reset (CVE-2023-44487), or make the server send one (CVE-2025-8671). Such a
+ * request costs the peer 20 bytes, but the server starts a call for it. The limits on open streams
+ * and unread responses do not catch it.
  *
  * Legitimate clients also cancel thousands of calls at once, for example if the calls share a
- * deadline, or if the server stalls and then reads the requests and cancellations together. A burst
- * is therefore allowed, followed by a rate that is cheap to serve. */
+ * deadline or the server has stalled. The limit therefore allows a burst, and then a rate that is
+ * cheap to serve. */
 bool h2_waste(struct h2 *h, struct http_stream *s)
 {
     const uint64_t one_ns = NS_PER_S / HTTP_RESETS_PER_S;
@@ -119,7 +122,9 @@ static bool take_field(struct http_stream *s, struct slice name, struct slice va
     enum h2_field field = h2_head_field(&s->head, name, &value);
     if (field == H2_BAD)
         return false;
-    s->list_size += sent - value.n; /* trimmed spaces count too, because scanning them costs time */
+    /* Spaces trimmed from the value count towards the header size limit, because scanning them
+     * costs time. */
+    s->list_size += sent - value.n;
     if (field == H2_REGULAR && !s->over_limit) {
         s->over_limit = !http_stream_add(s, name, value);
         return true;
@@ -362,9 +367,9 @@ static void fail_for(struct h2 *h, int error)
 }
 
 /* Return true if too many frames are queued for a peer that does not read (CVE-2019-9512,
- * CVE-2019-9515). The limit has room for PING and SETTINGS acknowledgements, plus four frames per
- * stream. Canceled streams leave their frames in the queue, so the stream count used is the highest
- * since the queue was last empty. */
+ * CVE-2019-9515). The limit allows for PING and SETTINGS acknowledgements, plus four frames per
+ * stream. It uses the peak number of streams since the queue was last empty, because canceled
+ * streams leave their frames in the queue. */
 static bool queue_full(struct h2 *h)
 {
     size_t queued = nghttp2_session_get_outbound_queue_size(h->session);
@@ -506,8 +511,8 @@ static nghttp2_option *make_options(void)
     /* h2_head.c validates requests instead of nghttp2. This option also makes nghttp2 ignore the
      * client's `priority` header (RFC 9218), so the server decides the order of responses. */
     nghttp2_option_set_no_http_messaging(opt, 1);
-    /* Otherwise nghttp2 keeps closed streams for RFC 7540's priority tree, and keeps them all if
-     * concurrent streams are unlimited. */
+    /* Do not keep closed streams. By default, nghttp2 keeps them for RFC 7540's priority tree, and
+     * it keeps all of them if the number of concurrent streams is unlimited. */
     nghttp2_option_set_no_closed_streams(opt, 1);
     nghttp2_option_set_max_outbound_ack(opt, HTTP_CONTROL_QUEUE_MAX);
     nghttp2_option_set_max_continuations(opt, HTTP_CONTINUATIONS_MAX);

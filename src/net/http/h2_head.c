@@ -58,7 +58,8 @@ static bool any_control(const uint8_t *p)
     return any_below(eight, ' ') || any_below(eight ^ EACH(0x7f), 1);
 }
 
-/* Most values have no control byte, not even a tab: check eight bytes at a time. */
+/* Scan for control characters eight bytes at a time. Most values have none, not even a tab, and so
+ * skip the slower check of each byte. */
 bool http_value_is_valid(struct slice s)
 {
     bool suspect = s.n < 8;

@@ -34,8 +34,8 @@ static struct slice take(struct slice *in, size_t max)
     return taken;
 }
 
-/* Collect a frame header that is split across reads. Its bytes are not passed to nghttp2 until it
- * is complete, because only then is it known whether the frame must be dropped. */
+/* Collect a frame header that is split across reads. Pass nothing to nghttp2 until the header is
+ * complete, because the frame may be an RST_STREAM that must be dropped. */
 static struct slice gather_header(struct h2_idle_reset *f, struct slice *in)
 {
     struct slice part = take(in, H2_FRAME_HEADER_LEN - f->header_n);

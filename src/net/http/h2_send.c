@@ -103,7 +103,9 @@ static ssize_t read_body(nghttp2_session *session, int32_t id, uint8_t *p, size_
         else
             submit_trailers(h, s);
         if (n == 0)
-            out->n = h->frame_at; /* nghttp2 omits an empty DATA frame before trailers */
+            /* Remove the space reserved for the frame header, because nghttp2 omits an empty DATA
+             * frame before trailers. */
+            out->n = h->frame_at;
     }
     return (ssize_t)n;
 }
@@ -141,9 +143,9 @@ static void on_linger(struct timer *t)
     http_conn_wake(s->conn);
 }
 
-/* The response has ended before the request. RFC 9113 8.1 allows a reset to stop the rest of the
- * request, and gRPC clients handle that. Other clients, such as curl, would lose the response, so
- * their reset is delayed by HTTP_LINGER_MS. */
+/* The response is complete, but the client is still sending the request. Reset the stream to stop
+ * the client (RFC 9113 8.1). gRPC clients get the reset at once. For other clients, such as curl,
+ * wait HTTP_LINGER_MS, because an immediate reset would make them lose the response. */
 static void end_early(struct h2 *h, struct http_stream *s)
 {
     if (s->body_state == HTTP_BODY_GRPC || !wants_date(s)) {
@@ -167,11 +169,13 @@ int h2_on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void 
     struct http_stream *s = h2_find(h, frame->hd.stream_id);
     if (!s)
         return 0;
-    /* Count the resets that the peer has provoked towards the rate limit on resets. Provoking one
-     * is as cheap for the peer as sending one (CVE-2025-8671). Resets that the server initiates do
-     * not count. */
+    /* If the peer has caused this RST_STREAM, count it towards the rate limit on resets. Causing a
+     * reset is as cheap for the peer as sending one (CVE-2025-8671). Resets that the server itself
+     * decides on do not count. */
     if (rst && !s->dead && s->send != HTTP_SEND_DONE)
-        (void)!h2_waste(h, s); /* this callback must not fail; h2_emit checks h->error */
+        /* Ignore the result, because this callback must not fail. h2_emit finds the failure in
+         * h->error. */
+        (void)!h2_waste(h, s);
     if (end) {
         s->send = HTTP_SEND_DONE;
         if (!s->request_ended)

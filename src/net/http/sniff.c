@@ -58,9 +58,9 @@ static void sniff_timeout(struct http_conn *c)
     http_conn_finish(c);
 }
 
-/* Close the connection now only if the client has sent nothing and the connection is not draining.
- * Otherwise wait until the HTTP version is known: choose_protocol then starts the shutdown of
- * HTTP/1 or HTTP/2. */
+/* Handle a shutdown before the HTTP version is known. Close the connection now if the client has
+ * sent nothing, unless the shutdown came from http_conn_drain. In all other cases, choose_protocol
+ * starts the shutdown once it knows the version. */
 static void sniff_shutdown(struct http_conn *c)
 {
     if (c->sniffed_count == 0 && !c->draining)

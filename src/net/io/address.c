@@ -150,9 +150,9 @@ bool io_host_is_own(const char *host)
     return own;
 }
 
-/* For a local destination, the kernel chooses the same address as the source. Connecting a UDP
- * socket reveals the source without sending a packet, and unlike getifaddrs it works where netlink
- * sockets are forbidden. */
+/* Connect a UDP socket to `host`, and look at the source address that the kernel chooses. If `host`
+ * is an address of this machine, the source is that same address or a loopback address. This sends
+ * no packet. Unlike getifaddrs, it also works where netlink sockets are forbidden. */
 bool io_ip_is_own(const char *host)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};

@@ -195,8 +195,8 @@ static void on_output(void *arg, unsigned events)
         conclude(c, &err);
 }
 
-/* The output uses a pipe instead of a socket, because a script cannot open /dev/stdout if it is a
- * socket. */
+/* The child writes its output to a pipe, not to a socket. A script cannot open /dev/stdout if
+ * standard output is a socket. */
 struct io_capture *io_capture_start(struct io_loop *loop, const struct io_capture_options *opt,
                                     struct err *err)
 {

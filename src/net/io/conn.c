@@ -46,8 +46,8 @@ static void update_interest(struct io_conn *c)
     if (c->state == CONN_OPEN && c->paused && !c->peer_ended && !c->in_ended)
         want |= UV_DISCONNECT;
     /* After the peer's EOF there is nothing to read, but a complete disconnect must still be
-     * noticed. That is reported only while some event is polled, so poll for one that is otherwise
-     * unused. */
+     * noticed. libuv reports a disconnect only while the socket is polled for some event. So poll
+     * for UV_PRIORITIZED, which has no other use here. */
     if (c->state == CONN_OPEN && c->in_ended)
         want |= UV_PRIORITIZED;
     if (want == c->interest || !list_empty(&c->event.link))
@@ -75,8 +75,8 @@ static void below_pause(struct layer_below *b, bool paused)
 {
     struct io_conn *c = conn_of(b);
     c->paused = paused;
-    /* A pause does not stop the polling here. The next read event does that, if the connection is
-     * still paused by then. */
+    /* On resume, poll for input again. On pause, leave the polling unchanged: on_readable stops it
+     * at the next read event, if the connection is still paused then. */
     if (!paused && c->layer && c->state == CONN_OPEN)
         update_interest(c);
 }
@@ -327,8 +327,9 @@ static void on_readable(struct io_conn *c)
         enum rc rc = c->layer->ops->feed(c->layer, slice_of(c->loop->in, (size_t)n));
         if (rc != RC_OK)
             conn_finish(c, rc);
-        /* Stop reading for now. If the layer has just paused the connection, keep polling the
-         * socket anyway: most pauses end within the same loop iteration. */
+        /* Stop reading for now. If the protocol layer has just paused the connection, return
+         * without calling update_interest. The socket then stays polled, which is cheaper, because
+         * most pauses end within the same loop iteration. */
         if ((size_t)n < IO_READ_MAX || c->reads_in_bulk || (c->paused && c->state == CONN_OPEN))
             return;
     }
@@ -370,7 +371,7 @@ static void serve_event(struct io_conn *c, int status, int events)
          * alert. */
         if (c->state == CONN_OPEN && !c->in_ended && !is_patient(c))
             on_readable(c);
-        c->interest = 0; /* libuv has stopped the handle */
+        c->interest = 0; /* libuv stops polling a socket after an error */
         conn_break(c, errnum ? rc_of_errno(errnum) : RC_CLOSED);
         return;
     }

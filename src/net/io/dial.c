@@ -28,8 +28,9 @@ struct io_dial {
     struct conn_owner owner;
     struct lookup *lookup; /* the name lookup in progress, or NULL */
     void *routed;          /* the attempt in progress through `route`, or NULL */
-    /* The transport that replaces a direct TCP connection, such as an SSH tunnel. This is a copy,
-     * because the loop's route may be replaced during the dial. */
+    /* An optional transport, such as an SSH tunnel, that is used instead of a direct TCP
+     * connection. This is a copy of the event loop's route, which may be replaced during the
+     * dial. */
     struct io_route route;
     struct io_sockaddr from; /* source address; len is 0 for any */
     struct target *targets;
@@ -174,10 +175,11 @@ static bool begin(struct io_dial *d, struct target *t)
     return t->conn;
 }
 
-/* Return true if the dial should be retried because a Unix socket's backlog is full. A TCP connect
- * waits in that case, but a Unix socket fails with EAGAIN. Only connections without a write timeout
- * are retried. These typically serve a tunnel, whose client would see the failure only as a closed
- * connection. */
+/* Return true if the dial should be retried because a Unix socket's backlog is full. With a full
+ * backlog, connect() waits on TCP, but fails with EAGAIN on a Unix socket.
+ *
+ * Retry only if the connection has no write timeout. Such a connection typically serves a tunnel,
+ * and the tunnel's client would see the failure only as a closed connection. */
 static bool is_queued(const struct io_dial *d)
 {
     return d->opt.path && d->errnum == EAGAIN && d->opt.stall_ms == IO_STALL_NEVER &&

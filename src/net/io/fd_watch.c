@@ -19,7 +19,7 @@ struct fd_watch {
 static void on_event(uv_poll_t *h, int status, int events)
 {
     struct fd_watch *w = h->data;
-    if (status < 0) /* libuv has stopped the handle */
+    if (status < 0) /* libuv stops polling after an error, so start again */
         must(uv_poll_start(h, (int)w->events, on_event) == 0);
     w->ready(w->arg, status < 0 ? w->events : (unsigned)events);
 }

@@ -41,7 +41,9 @@ struct io_listener {
     size_t refs;
     uint16_t port;
     bool closed;
-    int reserve; /* spare descriptor, given up to reject a connection when none are left; or -1 */
+    /* A spare file descriptor, or -1. When the process runs out of descriptors, shed() closes this
+     * one so that it can accept and reject a pending connection. */
+    int reserve;
     /* Queued when the listener has used up its time budget (opt.share) for this loop iteration. The
      * sockets are not polled while it is queued. */
     struct share_event event;
@@ -259,7 +261,7 @@ static void poll_sockets(struct io_listener *l, bool on)
 
 static int open_reserve(void)
 {
-    return eventfd(0, EFD_CLOEXEC); /* unlike opening /dev/null, this works without any file */
+    return eventfd(0, EFD_CLOEXEC); /* unlike /dev/null, this needs no file system */
 }
 
 static void on_rested(struct timer *t)
@@ -270,7 +272,8 @@ static void on_rested(struct timer *t)
     poll_sockets(l, true);
 }
 
-/* Stop polling for BACKOFF_MS. Otherwise the pending connection would keep the loop spinning. */
+/* Stop polling the listening sockets for BACKOFF_MS. If polling continued, a connection that cannot
+ * be accepted now would wake the event loop again and again. */
 static void pause_accepting(struct io_listener *l)
 {
     poll_sockets(l, false);

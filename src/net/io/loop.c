@@ -41,9 +41,10 @@ static void on_no_wait(uv_idle_t *h)
     (void)h; /* an active idle handle keeps libuv from blocking */
 }
 
-/* Only mark the timers as due; they run after pending input has been read. Otherwise, after a stall
- * (a slow log entry, a suspended machine), timeouts would close connections whose peers had sent
- * data in time. */
+/* Only mark the timers as due here. They run later, after pending input has been read. The order
+ * matters when the process was blocked for a while, for example by a slow log entry or a suspended
+ * machine. If the timers ran first, timeouts would close connections whose peers had sent data in
+ * time. */
 static void on_alarm(uv_timer_t *h)
 {
     struct io_loop *loop = h->data;
@@ -79,9 +80,9 @@ static void notify_completion(void *arg)
     must(uv_async_send(&loop->completion) == 0);
 }
 
-/*~ 10. The responses are sent, with one send for each connection that has output. A connection
- * that gets more output meanwhile waits for the next turn, so that a busy connection cannot block
- * the loop. */
+/*~ 10. The responses are sent, with one send for each connection that has output. If a connection
+ * gets more output during this step, that output waits for the next loop iteration. A busy
+ * connection therefore cannot block the loop. */
 static void flush_dirty(struct io_loop *loop)
 {
     struct list round;
@@ -283,7 +284,7 @@ void io_loop_stop(struct io_loop *loop)
 
 static void on_drain_end(struct timer *t)
 {
-    (void)t; /* io_loop_run_until only checks whether the timer is still active */
+    (void)t; /* nothing to do: io_loop_run_until checks whether this timer has expired */
 }
 
 static bool has_layers(const struct io_loop *loop)

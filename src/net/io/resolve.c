@@ -8,8 +8,8 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-/* A limit on concurrent lookups. A lookup runs only if its own quota and all parent quotas have
- * room. */
+/* A limit on the number of concurrent name lookups. Quotas can be nested. A lookup starts only if
+ * its own quota and all parent quotas are below their limits. */
 struct quota {
     struct list link;
     struct quota *parent;

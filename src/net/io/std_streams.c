@@ -19,7 +19,8 @@ struct io_stdio {
     struct layer_below below;
     struct layer *layer;
     struct io_loop *loop;
-    /* NULL if the descriptor cannot be polled and is always ready, like a file */
+    /* `in` or `out` is NULL if its descriptor cannot be polled. Such a descriptor, for example a
+     * regular file, is always ready. */
     struct fd_watch *in;
     struct fd_watch *out;
     struct timer soon;

@@ -4,8 +4,8 @@
 
 #include <malloc.h>
 
-/* Return free memory to the system. This blocks the event loop, so it is rate-limited: the next run
- * must wait TRIM_PAUSE_FACTOR times as long as this one took. */
+/* Return free memory to the system. This blocks the event loop, so it is rate-limited. If it takes
+ * time T, it is not done again until TRIM_PAUSE_FACTOR * T has passed. */
 static void give_back(struct trim *t)
 {
     uint64_t begun_ns = env_now_ns(t->env);

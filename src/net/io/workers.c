@@ -91,9 +91,9 @@ static void run_one(struct queue_state *l, struct job *job)
     pthread_mutex_lock(&l->mu);
     l->running--;
     l->unfinished--;
-    /* Notify the event loop only if the list of finished jobs was empty; otherwise it has been
-     * notified already. If the loop thread is waiting in drain(), wake it through the condition
-     * variable instead. */
+    /* Wake the loop thread. If it is waiting in drain(), signal the condition variable. If not,
+     * call `notify`, but only for the first job in the `done` list: one notification covers the
+     * whole list. */
     bool first = l->done.head == NULL;
     queue_push(&l->done, job);
     if (l->draining)

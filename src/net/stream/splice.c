@@ -5,7 +5,8 @@
 
 #include <stdlib.h>
 
-/* A burst may exceed a bandwidth limit by the amount of data that the limit allows in this time. */
+/* Burst allowance of a bandwidth limit. Traffic may exceed the limit by as many bytes as the limit
+ * allows in this time. */
 #define BURST_NS (100ull * NS_PER_MS)
 /* When at least this many bytes are queued at once, allocate the queue at its full size, to avoid
  * copying it as it grows. */
@@ -62,10 +63,9 @@ static void update_stream(struct end *e)
     if (pause != e->paused)
         below->pause(below, pause);
     e->paused = pause;
-    /* After the other end has closed, close this stream only when all its output has been sent.
-     * Closing stops the reading, and a peer that writes before it reads would then block. Until
-     * then, only half-close: the stream calls end_emit again after sending its last bytes, which
-     * repeats this check. */
+    /* After the other end has closed, only half-close this stream until all its output has been
+     * sent. A full close stops the reading, so a peer that writes before it reads would block.
+     * After sending its last bytes, the stream calls end_emit, which repeats this check. */
     if (s->cut || (e->other->closed && waiting(e) == 0 && !e->sending))
         below->finish(below);
     else if (e->other->ended && !e->half_close_sent)
@@ -155,8 +155,9 @@ static enum rc end_emit(struct layer *l, struct buf *out, size_t max)
     return RC_OK;
 }
 
-/* Return true if end_emit has work to do. Besides queued data, that can be an EOF to forward or a
- * bandwidth pause to apply, if either arose before this end was attached to its stream. */
+/* Return true if end_emit has work to do: send queued data, forward an EOF, or pause for a
+ * bandwidth limit. An EOF or a pause can be pending if it arose before this end was attached to its
+ * stream. */
 static bool end_pending(const struct layer *l)
 {
     const struct end *e = (const void *)l;

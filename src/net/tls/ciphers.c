@@ -18,8 +18,8 @@ static const struct {
     {"TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA", NULL},
 };
 
-/* Return true if the name is in one of Go's families of cipher suites and OpenSSL knows it. Both
- * use the standard names. */
+/* Return true if the cipher suite belongs to a family that Go supports, and OpenSSL knows the
+ * suite. Go and OpenSSL both accept the standard suite names. */
 static bool is_known(const char *name)
 {
     static const char *const kinds[] = {"TLS_AES_", "TLS_CHACHA20_", "TLS_RSA_WITH_AES_",

@@ -12,8 +12,8 @@ static struct tls_expiry end_of(const ASN1_TIME *from, const ASN1_TIME *to)
     return (struct tls_expiry){.at_s = at_s, .life_s = at_s - x509_seconds(from)};
 }
 
-/* Return the latest expiry in the store. The latest one counts, because a file holds both old and
- * new entries during a rotation. */
+/* Return the latest expiry time of the CAs or CRLs in the store. During a CA rotation, a file holds
+ * both old and new entries, and the expiry of the old ones does not matter. */
 static struct tls_expiry last_of(X509_STORE *store)
 {
     if (store)

@@ -319,7 +319,8 @@ static void show_hosts(const X509 *x, char *out, size_t cap)
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && n + 1 < cap; i++) {
         int type;
         const ASN1_STRING *s = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
-        /* the peer chooses this length, so an IP address may not have 4 or 16 bytes */
+        /* The peer controls this length, so an IP address entry can have a size other than 4 or 16
+         * bytes. */
         int length = ASN1_STRING_length(s);
         char ip[IP_TEXT_MAX];
         if (type == GEN_IPADD && !ip_write(slice_of(ASN1_STRING_get0_data(s), (size_t)length), ip))

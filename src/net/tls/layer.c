@@ -126,7 +126,7 @@ static enum rc ready(struct tls_layer *t)
     AUTO(buf_fini) struct buf name = {0};
     const X509 *x = SSL_get0_peer_certificate(t->ssl);
     if (SSL_get_verify_mode(t->ssl) == SSL_VERIFY_NONE)
-        x = NULL; /* the certificate was not verified */
+        x = NULL; /* ignore a certificate that was not verified */
     if (x)
         names_user(x, t->opt.tls->opt.clients.user, &name);
     SSL_get0_alpn_selected(t->ssl, &protocol, &protocol_n);
@@ -290,8 +290,8 @@ static enum rc read_record(struct tls_layer *t)
         t->key_updates = 0;
         enum rc rc = t->above->ops->feed(t->above, slice_of(plain, (size_t)n));
         secret_wipe(plain, (size_t)n);
-        /* Stop if no input is left: an empty SSL_read would still allocate and free OpenSSL's
-         * buffer. */
+        /* If no input is left, return RC_AGAIN to stop reading. Another SSL_read would return
+         * nothing, but would still allocate and free OpenSSL's buffer. */
         return rc == RC_OK && t->in.n == 0 && !SSL_has_pending(t->ssl) ? RC_AGAIN : rc;
     }
     switch (SSL_get_error(t->ssl, n)) {
@@ -310,7 +310,8 @@ static enum rc read_record(struct tls_layer *t)
     }
 }
 
-/* Process all input in t->in. If rc is not RC_OK, skip the input and only handle that result. */
+/* `rc` is the result of the previous step. If it is RC_OK, process all input in t->in. If not,
+ * discard the input and only handle `rc`. */
 static enum rc read_on(struct tls_layer *t, enum rc rc)
 {
     while (rc == RC_OK && !t->in_over) {
@@ -354,11 +355,12 @@ static void on_worker(struct job *job)
         take_step(t);
 }
 
-/* Return true if this input may make OpenSSL use the private key, which is slow enough to move to a
- * worker thread. The key signs the reply to the ClientHello (which may arrive in pieces), and
- * decrypts an RSA key exchange. All other steps cost less than the switch to a worker. Alerts and
- * non-TLS input also stay on this thread, because their sender may disconnect before a worker gets
- * to them. */
+/* Return true if this input may make OpenSSL use the private key. Such a handshake step is slow, so
+ * it runs on a worker thread. All other steps cost less than the switch to a worker.
+ *
+ * The key is used to sign the reply to the ClientHello (which may arrive in pieces), and to decrypt
+ * an RSA key exchange. Return false for alerts and non-TLS input, because their sender may
+ * disconnect before a worker processes them. */
 static bool takes_key(const SSL *ssl, struct slice in)
 {
     uint8_t none;
@@ -456,7 +458,7 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
         rc = run_handshake(t) == RC_AGAIN ? RC_OK : RC_CLOSED;
     }
     if (t->above && t->out.n < max) {
-        /* the layer above may exceed max by one of its frames */
+        /* Reserve twice `max`, because the layer above may exceed `max` by one frame. */
         secret_buf_reserve(plain, 2 * max);
         /* Send no more data to a peer whose certificate is no longer accepted. Otherwise a steady
          * stream of output, such as watch events, would keep the connection open. */

@@ -66,8 +66,8 @@ void tls_peer_sans(const struct tls_peer *peer, struct tls_sans *out)
             add(&out->dns, &out->dns_n, mem_printf("%.*s", n, (const char *)p));
         else if (type == GEN_IPADD && ip_write(slice_of(p, (size_t)n), ip))
             add(&out->ip, &out->ip_n, mem_strdup(ip));
-        /* malformed entry: add a placeholder that matches no host */
         else if (type == GEN_DNS || type == GEN_IPADD)
+            /* Malformed entry: add a placeholder that matches no host. */
             add(&out->dns, &out->dns_n, mem_strdup("*malformed*"));
     }
     GENERAL_NAMES_free(names);

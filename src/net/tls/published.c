@@ -130,10 +130,10 @@ static bool has_serial(X509_CRL *crl, const ASN1_INTEGER *serial)
     return X509_CRL_get0_by_serial(crl, &entry, serial) == 1;
 }
 
-/* Return true if `crl` revokes a public key (core/crypto/key_serial.h) that no other CRL in `lists`
- * revokes. Such a CRL is kept whatever its CRL number. An outdated copy of the CA directory can
- * sign a CRL with a higher number that lacks the revocation, and a revoked key must never become
- * valid again. */
+/* Return true if `crl` is the only CRL in `lists` that revokes some public key
+ * (core/crypto/key_serial.h). Such a CRL must be kept, because a revoked key must never become
+ * valid again. A CRL with a higher number does not replace it: an outdated copy of the CA directory
+ * may have signed that CRL without the revocation. */
 static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
 {
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
@@ -283,8 +283,8 @@ bool published_is_revoked(const struct tls *t, struct slice pem)
     return revoked;
 }
 
-/* Return true if list `at` has the highest CRL number of its issuer. Of lists with equal numbers,
- * the first one counts. */
+/* Return true if the CRL at index `at` has the highest CRL number among the CRLs of its issuer. If
+ * several CRLs have that number, return true only for the first. */
 static bool is_newest(const STACK_OF(X509_CRL) *lists, int at, uint64_t number)
 {
     for (int i = 0; i < sk_X509_CRL_num(lists); i++) {

@@ -75,8 +75,9 @@ static int on_new_ticket(SSL *ssl, void *arg)
     return SSL_SESSION_set1_ticket_appdata(session, &i, sizeof(i));
 }
 
-/* Decide whether a session ticket may be used. Ignoring the ticket causes a full handshake, which
- * reports the exact error to the client. */
+/* Decide whether a session ticket may be used. If the client's certificate chain is no longer
+ * valid, ignore the ticket. That causes a full handshake, which reports the exact error to the
+ * client. */
 static SSL_TICKET_RETURN on_ticket(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name,
                                    size_t key_name_n, SSL_TICKET_STATUS status, void *arg)
 {

@@ -85,7 +85,7 @@ static enum rc set_versions(SSL_CTX *ctx, const struct tls_options *opt, struct 
                                                 : NULL;
     if (rc == RC_OK && allowed && SSL_CTX_set_cipher_list(ctx, allowed) != 1) {
         min = TLS_VERSION_13; /* none of the allowed suites is a TLS 1.2 suite */
-        ERR_clear_error();    /* or the error would be reported as the cause of a later failure */
+        ERR_clear_error();    /* a leftover error would be blamed for a later failure */
     }
     buf_fini(&list);
     SSL_CTX_set_min_proto_version(ctx, numbers[min]);
@@ -124,7 +124,7 @@ void credentials_unref(struct credentials *l)
 static enum rc load(struct tls *t, struct credentials *to, struct err *err)
 {
     SSL_CTX *ctx = to->ctx;
-    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* RFC 9113, 9.2.1 */
+    SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION); /* as HTTP/2 requires (RFC 9113 9.2.1) */
     SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);   /* idle connections keep no buffers */
     /* Send only the chain from the file. Otherwise OpenSSL would build a chain in every
      * handshake. */

@@ -16,9 +16,9 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-/* The search stops after this many paths through the peer's intermediate certificates have had a
- * bad signature. Anybody can forge intermediates, and checking their signatures blocks the event
- * loop. */
+/* Limit on paths with a bad signature among the peer's intermediate certificates. When the limit is
+ * exceeded, the search for a valid path stops. Anybody can forge intermediates, and checking their
+ * signatures blocks the event loop. */
 #define TLS_FALSE_PATHS_MAX 8u
 
 /* One certificate path from the peer to a CA, and the settings that it is checked against. */
