@@ -91,8 +91,8 @@ static enum rc take_issued(struct ca_dir *a, struct issued_list *list, const str
     for (size_t i = 0; i < list->n && e->kind == EVENT_REVOKE && !is; i++)
         if (strcmp(list->v[i].serial, e->serial) == 0 && strcmp(list->v[i].ca, e->ca) == 0)
             is = &list->v[i];
-    /* An imported CA may revoke certificates that it issued before the import, which the record
-     * file does not list. */
+    /* The revoked certificate may be missing from the record file, if an imported CA issued it
+     * before the import. In that case, add an entry for it now. */
     if (!is && e->kind == EVENT_REVOKE)
         is = add_issued(list,
                         &(struct event){.ca = e->ca, .serial = e->serial, .until_s = e->until_s});

@@ -111,14 +111,16 @@ static enum rc make_like(const struct ca *like, const struct new_ca *new, int64_
     pki_list_fini(&t.excluded);
     names_limits(&like->chain, &t.permitted, &t.excluded);
     pki_list_add(&t.subject, PKI_COMMON_NAME, slice_str(new->name));
-    /* The CA for members signs one intermediate CA for each member, so its path length constraint
-     * is 1. For the other CA it is 0. */
+    /* Set the path length constraint. It is 1 for the members' CA, which signs an intermediate CA
+     * for each member. It is 0 for the clients' CA. */
     t.path_len = new->role == CA_ROLE_MEMBERS;
     t.serial_n = 0;
     t.life.from_s = now_s - CA_BACKDATE_S;
     t.life.to_s = t.life.from_s + life_s;
     rc = make_self_signed(&t, &kind, out, NULL);
-    if (rc != RC_OK) { /* an imported CA may have a key type that moat cannot generate */
+    /* On failure, retry with the default key type. If `like` is an imported CA, it may have a key
+     * type that moat cannot generate. */
+    if (rc != RC_OK) {
         pki_key_free(out->key);
         out->key = NULL;
         rc = make_self_signed(&t, &usual, out, err);
@@ -182,9 +184,9 @@ static enum rc adopt(const struct create_options *opt, int64_t now_s, struct pen
 
 /* ---- Setting up the CA directory ---- */
 
-/* Another process may be creating the CA at the same time, and its first file is `record`. So list
- * the directory first and test for `record` afterwards; that process's files are then not mistaken
- * for unrelated ones. */
+/* Another process may be creating the CA at the same time. The first file that it creates is
+ * `record`. So list the directory first, and test for `record` afterwards. In the opposite order,
+ * that process's files could be mistaken for unrelated files. */
 enum rc ca_check_directory(const char *dir, struct err *err)
 {
     AUTO(mem_free_at) char *record = mem_printf("%s/record", dir);
@@ -325,8 +327,8 @@ static enum rc check_matches_existing(struct ca_dir *a, const struct create_opti
     return rc;
 }
 
-/* Apply --trust-issuers. The flag affects only the first CA, because no other CA can have been
- * imported. */
+/* Apply --trust-issuers. The flag is for an imported CA, and only the directory's first CA can be
+ * an imported one. */
 static enum rc set_trust(struct ca_dir *a, const struct create_options *opt, struct err *err)
 {
     const struct ca *ca = &a->cas[0];

@@ -51,9 +51,9 @@ static void remove_partial_files_below(const struct ca_dir *a, const char *name)
     }
 }
 
-/* A new private key is saved in key.next before its certificate is recorded. If that key matches
- * the certificate `i`, install it as key.pem. Otherwise the command that saved the key was
- * interrupted, and the key has no certificate. */
+/* Install key.next as key.pem if it matches the certificate `i`. A command saves a new private key
+ * in key.next before it records the certificate. So a key that does not match was left by an
+ * interrupted command, and has no certificate. */
 static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, struct err *err)
 {
     AUTO(mem_free_at) char *next = ca_path(a, CA_NEXT_KEY_PATH, i->name);
@@ -72,9 +72,9 @@ static enum rc take_next_key(const struct ca_dir *a, const struct issued *i, str
     return rc;
 }
 
-/* Iterate over the trusted CAs of a role, with `turn` from 0 to a->cas_n. Returns NULL for a turn
- * that the caller must skip. The signing CA comes first, because some programs read only the first
- * certificate of a file. */
+/* Iterate over the trusted CAs of a role. Call this with each index `turn` from 0 to a->cas_n
+ * inclusive, and skip the NULL results. The signing CA comes first, because some programs read only
+ * the first certificate of a file. */
 static const struct ca *nth_trusted_ca(const struct ca_dir *a, enum ca_role role, size_t turn)
 {
     const struct ca *signer = ca_signer(a, role);
@@ -120,9 +120,11 @@ enum rc ca_append_crls(const struct ca_dir *a, enum ca_role role, struct buf *ou
 }
 
 /* The contents of the public files: the CA certificates and CRLs of each role (clients or members),
- * and servers.pem. The roles have separate files, because servers must never trust the members' CA
- * for client authentication. Each member holds an intermediate CA under it, and could sign a
- * certificate for any user name. */
+ * and servers.pem.
+ *
+ * The roles have separate files, because servers must never trust the members' CA for client
+ * authentication. Each member holds an intermediate CA signed by the members' CA, and could use it
+ * to sign a certificate for any user name. */
 struct trusted {
     struct buf of[CA_ROLE_COUNT];
     struct buf revoked[CA_ROLE_COUNT];

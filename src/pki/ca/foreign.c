@@ -44,9 +44,11 @@ bool foreign_has_name(const struct ca_dir *a, const char *name)
     return false;
 }
 
-/* Certificates issued by another copy of the CA directory are listed here in notes (foreign.h). An
- * attacker with the CA's key could have forged a note. So ignore a note whose serial number belongs
- * to a certificate known in this directory, or has the special form that revokes a public key. */
+/* A note is a line of the record file that can list a certificate issued by another copy of the CA
+ * directory (foreign.h). An attacker with the CA's key could have forged a note. So ignore a note
+ * if its serial number:
+ * - belongs to a certificate that this directory already knows, or
+ * - has the special form that revokes a public key. */
 bool foreign_find_unrevoked(const struct ca_dir *a, const char *name, struct issued *out)
 {
     for (const struct ca_key *k = next_key(a, NULL); k; k = next_key(a, k)) {

@@ -37,8 +37,9 @@ static enum rc check_host(const struct pki_item *host, struct err *err)
 }
 
 /* Check that a member's hosts can be written as name constraints in the member's intermediate CA.
- * Also reject a member name that looks like a host name if no host is a DNS name. Verifiers would
- * then apply the constraints to the common name. */
+ *
+ * If the member has no DNS name among its hosts, its name must not look like a host name. Verifiers
+ * would treat that common name as a host name, and check it against the constraints. */
 static enum rc check_member(const char *name, const struct pki_list *hosts, struct err *err)
 {
     if (strchr(name, '.') && names_is_domain(name) && !pki_list_find(hosts, PKI_DNS))
@@ -149,9 +150,9 @@ static enum rc set_life(const struct ca_dir *a, const struct rules_profile *prof
     return RC_OK;
 }
 
-/* A member accepts a renewed intermediate CA only if its notBefore is later than that of the
- * previous one (pki/trust/issuer.h). If necessary, set notBefore to one second after the previous
- * value. It still is not in the future, because certificates are backdated. */
+/* Make sure that a renewed intermediate CA has a later notBefore than the previous one, because a
+ * member rejects it otherwise (pki/trust/issuer.h). If necessary, set notBefore to one second after
+ * the previous value. Certificates are backdated, so the new value is not in the future. */
 static void start_after_previous(const struct ca_dir *a, const char *name, struct pki_template *t)
 {
     AUTO(pki_template_fini) struct pki_template old = {0};

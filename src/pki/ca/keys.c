@@ -54,9 +54,9 @@ bool ca_key_is_entry(const struct issued *i)
     return !i->name && slice_has_prefix(slice_str(i->serial), SLICE_LIT(KEY_SERIAL_PREFIX_HEX));
 }
 
-/* Add a note to the record file: a line with extra facts, such as the machine that a key belongs
- * to. Earlier releases reject unknown kinds of line, so the note is written as an EVENT_CA line
- * that only restates the current signing CA. */
+/* Add a note to the record file. A note is a line with extra facts, such as the machine that a key
+ * belongs to. Earlier releases reject unknown line types. So the note is written as an EVENT_CA
+ * line that names the current signing CA again, which changes nothing for those releases. */
 enum rc ca_key_note(struct ca_dir *a, struct event note, struct err *err)
 {
     const struct ca *signer = ca_signer(a, CA_ROLE_TLS);
@@ -86,9 +86,10 @@ static void apply_issue(struct ca_dir *a, struct issued *i)
         return;
     hash_der(buf_slice(&der), hash);
     struct ca_key *k = i->key = find_or_add(a, hash);
-    /* Detect a certificate that was merged ("adopted") from another copy of the CA directory by an
-     * earlier release, which did not mark it. A certificate issued here has a notBefore of exactly
-     * CA_BACKDATE_S before the time of its line in the record file. */
+    /* Set `adopted` if the certificate was merged from another copy of the CA directory. Earlier
+     * releases did not record that fact, so infer it from the times. If the certificate was issued
+     * in this directory, its notBefore is exactly CA_BACKDATE_S before the time of its line in the
+     * record file. */
     if (!k->name && !k->note.key)
         k->note.adopted = from_s != i->at_s - CA_BACKDATE_S;
     k->first = k->name ? k->first : i->order;

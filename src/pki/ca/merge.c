@@ -44,12 +44,12 @@ static bool is_published_kind(const struct pki_template *t, struct slice name)
            (t->ca ? t->permitted.n > 0 && t->path_len == 0 : t->names.n == 0);
 }
 
-/* Decide whether to merge a certificate from another copy of the CA directory. Returns false if,
- * for example, it would give a key in use a different name or role.
+/* Return true if a certificate from another copy of the CA directory may be merged. For example, a
+ * certificate is rejected if its key is already in use here with a different name or role.
  *
- * The key is marked as adopted (taken from another copy, see keys.h) if it is not in use here. The
- * key of a member's intermediate CA is always marked, because its new certificate may cover other
- * hosts. */
+ * If the key is not in use here, also mark it as adopted, which means taken from another copy
+ * (keys.h). Always mark the key of a member's intermediate CA, because its new certificate may
+ * cover other hosts. */
 static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert *cert,
                       const struct ca *by)
 {
@@ -64,7 +64,8 @@ static bool adopt_key(struct merge *m, struct slice name, const struct pki_cert 
     bool used = ca_key_is_in_use(known);
     if (used && (!slice_is(name, known->name) || known->is_issuer != is_issuer))
         return false;
-    /* Reject an expired certificate: as the key's newest one, it would stop the key's renewals. */
+    /* Reject an expired certificate. It would become the key's newest certificate, and the key
+     * would then get no more renewals. */
     if (used && pki_cert_not_after_s(cert) <= m->ca->now_s)
         return false;
     /* Reject a certificate from a CA that a rotation is replacing. Otherwise an attacker with that
@@ -136,7 +137,9 @@ static bool is_own(const struct ca_dir *a, enum ca_role role, struct slice pem)
 
 static bool suffices(const struct ca_dir *a, const struct ca *signer, const struct pki_crl *crl)
 {
-    for (size_t i = 0; i < a->cas_n; i++) /* during a rotation, there is a CRL for each CA */
+    /* While the role has several CAs, as during a rotation, one CRL is not enough: each CA has its
+     * own. */
+    for (size_t i = 0; i < a->cas_n; i++)
         if (a->cas[i].role == signer->role && !a->cas[i].retired && &a->cas[i] != signer)
             return false;
     for (size_t i = 0; i < a->issued.n; i++) {
@@ -205,9 +208,9 @@ static void merge_foreign(struct merge *m, struct event note)
 }
 
 /* Merge one line of the record file of another copy of the CA directory. An attacker with the CA's
- * key could have forged the line, so X.509 certificates are not fully trusted. They are either
- * marked as taken from another copy (keys.h), or only listed so that they can be revoked
- * (foreign.h). */
+ * key could have forged the line, so an X.509 certificate in it is not fully trusted. The
+ * certificate is either merged with its key marked as coming from another copy (keys.h), or only
+ * listed so that it can be revoked (foreign.h). */
 static void merge_event(struct merge *m, const struct issued_list *list, struct event *e)
 {
     const struct issued *known = NULL;

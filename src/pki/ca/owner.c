@@ -13,8 +13,8 @@
 #define NOGROUP    65534
 
 /* Set the supplementary groups of this thread only; the C library's setgroups would change all
- * threads. Errors are ignored: in a user namespace that forbids the call, the groups give no access
- * to other accounts' files. */
+ * threads. The call can fail in a user namespace that forbids it. Ignoring that error is safe,
+ * because the groups then give no access to other accounts' files. */
 static void set_groups(int n, const gid_t *groups)
 {
 #ifdef SYS_setgroups32

@@ -22,10 +22,10 @@ static enum rc revoke_one(struct ca_dir *a, const struct issued *i, struct err *
                       .serial = i->serial,
                       .until_s = i->until_s};
     const struct ca *by = ca_issuer_of(a, i);
-    /* If the issuing CA's private key is lost, no CRL can list this serial number, so fail. There
-     * are two exceptions. If the certificate's public key is on record (i->key), another CA can
-     * revoke that key instead. And a certificate in an invitation token grants nothing once its CA
-     * is lost. */
+    /* Fail if the issuing CA's private key is lost (by->last_crl is set), because no CRL can then
+     * list this serial number. There are two exceptions:
+     * - The certificate's public key is known (i->key). Another CA can revoke that key instead.
+     * - The certificate is in an invitation token. It grants nothing once its CA's key is lost. */
     if (by->last_crl && !by->retired && !i->key &&
         !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0))
         return err_set(err, RC_NOT_FOUND,
@@ -196,7 +196,8 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
                        serial);
     if (find_serial(&a->issued, text)) /* already revoked */
         return RC_OK;
-    /* Any of the CAs may have signed the certificate. */
+    /* The certificate's issuer is unknown, so revoke the serial number with every client CA that
+     * may have signed it. */
     for (size_t i = 0; i < a->cas_n && rc == RC_OK; i++) {
         const struct ca *ca = &a->cas[i];
         if (ca->role == CA_ROLE_TLS && ca->signs && !ca->retired)
@@ -316,8 +317,8 @@ bool ca_crls_are_due(const struct ca_dir *a)
     return find_partly_revoked(a);
 }
 
-/* A CA whose private key is missing cannot sign a CRL. That is an error only if the CA has new
- * revocations, and the other CAs' CRLs are renewed in any case. */
+/* Renew the CRLs. Skip a CA whose private key is missing, because it cannot sign a CRL. If that CA
+ * has new revocations, return an error, but still renew the CRLs of the other CAs. */
 static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
 {
     enum rc rc = RC_OK;

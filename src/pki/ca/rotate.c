@@ -16,8 +16,8 @@ static bool depends_on_ca(const struct ca_dir *a, const struct issued *i, const 
            strcmp(i->ca, ca->id) == 0;
 }
 
-/* Certificates in invitation tokens do not block a rotation: they cannot be renewed, and must not
- * delay retiring a CA whose key has leaked. */
+/* A CA rotation does not wait for the certificates in invitation tokens. They cannot be renewed, so
+ * waiting for them would delay retiring a CA whose key has leaked. */
 bool issued_is_in_token(const struct issued *i)
 {
     return i->profile && strcmp(i->profile, RULES_INVITATION) == 0;

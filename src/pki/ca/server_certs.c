@@ -23,9 +23,9 @@ static bool is_missing_in(const struct ca_dir *a, const struct issued *i, struct
     struct pki_cert *issuer = NULL;
     if (!is_covered(a, i) || pki_cert_read(slice_str(i->cert), &issuer, NULL) != RC_OK)
         return false;
-    /* If the clock shows a time before the member's intermediate CA was issued, check validity at
-     * the time of issue instead. Replacing the server certificate would not help, because a new one
-     * would not be valid either. */
+    /* Check the server certificate's validity at the current time, or at the issue time of the
+     * member's intermediate CA if that is later. While the clock is before that issue time, a
+     * replacement certificate would not be valid either. */
     struct pki_server_cert_search s = {issuer, &ca_issuer_of(a, i)->chain,
                                        a->now_s > i->at_s ? a->now_s : i->at_s};
     bool current = pki_server_cert_search(&s, pem) && pki_server_cert_is_current(&s);

@@ -248,8 +248,8 @@ static enum digits digits_of(struct slice word)
     return word.n < 64 ? kind : DIGITS_OTHER;
 }
 
-/* Return the lengths of the lines that are clearly hexadecimal, as a bit set: bit N stands for a
- * line of N digits. Such a line has at least one letter and no prefix. */
+/* Find the lines that are clearly hexadecimal numbers: they have at least one letter and no prefix.
+ * Return their lengths as a bit set, in which bit N is set if such a line has N digits. */
 static uint64_t hex_lengths(struct slice text)
 {
     uint64_t lengths = 0;
@@ -261,8 +261,10 @@ static uint64_t hex_lengths(struct slice text)
 }
 
 /* Parse a serial number. Returns NULL on success, or an error text. `hex` is the result of
- * hex_lengths for the file. A number of only decimal digits is rejected if a hexadecimal line has
- * the same length: it could be in either base, and a wrong guess would leave a certificate
+ * hex_lengths for the file.
+ *
+ * Reject a number without letters if the file also has a hexadecimal number of the same length. The
+ * number could then be decimal or hexadecimal, and a wrong guess would leave a certificate
  * unrevoked. */
 static const char *read_serial(struct slice word, uint64_t hex, struct pki_serial *out)
 {

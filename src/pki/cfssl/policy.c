@@ -114,7 +114,7 @@ static enum rc read_time(struct cfssl *c, const struct doc *t, const struct node
     if (end && *end == '.')
         end += 1 + strspn(end + 1, "0123456789");
     int64_t seconds = timegm(&tm);
-    if (end) /* "Z" or "+02:00" */
+    if (end) /* parse the time zone, such as "Z" or "+02:00" */
         end = strptime(end, "%z", &tm);
     if (end && *end)
         end = NULL;

@@ -128,9 +128,9 @@ static void add_subject(struct json_writer *w, const struct pki_list *subject)
     json_end(w);
 }
 
-/* Write the JSON body of a sign request. The subject and the hosts are included only if the user
- * overrides those in the CSR. A server that receives a subject drops the CSR's attributes that this
- * JSON format cannot express. */
+/* Write the JSON body of a sign request. Include the subject and the hosts only if the user
+ * overrides the values in the CSR. Sending the subject needlessly would lose data: the server would
+ * drop those attributes of the CSR that this JSON format cannot express. */
 static void write_request(const struct cfssl *c, const struct remote *r,
                           const struct pki_template *asked, const char *profile, struct slice csr,
                           struct buf *out)

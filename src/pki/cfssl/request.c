@@ -100,9 +100,10 @@ enum rc request_subject(struct cfssl *c, const struct doc *t, const struct node 
     return rc;
 }
 
-/* Copy one attribute of a CSR's subject when that subject is being overridden. As in cfssl,
- * attributes that an override cannot set are dropped. This also stops a client of `cfssl serve`
- * from adding a second common name through the "OID" field. */
+/* Copy one attribute of a CSR's subject to `out`. This is used when the request overrides the
+ * subject. As in cfssl, drop street, postal code and "OID" attributes, which an override cannot
+ * set. Dropping them also stops a client of `cfssl serve` from adding a second common name through
+ * the "OID" field. */
 static void keep_overridable(const struct cfssl *c, const struct pki_item *item,
                              struct pki_list *out)
 {

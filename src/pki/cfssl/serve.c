@@ -160,7 +160,8 @@ static void reload_if_changed(struct serve *s)
     (void)tls_close_untrusted(s->tls);
 }
 
-/* Check periodically, because TLS files can change and certificates can expire while no new client
+/* Reload changed TLS files, and close connections whose certificate is no longer trusted. This
+ * needs a timer, because files can change and certificates can expire while no new client
  * connects. */
 static void on_reload_timer(struct timer *t)
 {

@@ -11,8 +11,8 @@ struct whitelist {
     regex_t compiled;
 };
 
-/* Translate the Go escape sequence that ends in c to POSIX syntax. Returns false if regcomp has no
- * equivalent. */
+/* Translate a Go escape sequence to POSIX syntax; c is the character after the backslash. Returns
+ * false if regcomp has no equivalent. */
 static bool escape(char c, struct buf *out)
 {
     if (c == 'd')
@@ -58,9 +58,9 @@ static const char *copy_bracket_item(const char *text, struct buf *out)
         text++;
         last = take_character(&text);
     }
-    /* POSIX has no backslash escapes in brackets, so write punctuation as a collating symbol such
-     * as [.-.], which is literal in any position. List each character of a range, because REG_ICASE
-     * would change the range's bounds. */
+    /* Write out every character of the range, because REG_ICASE would change the bounds of a range.
+     * POSIX has no backslash escapes in brackets. So write punctuation as a collating symbol, such
+     * as [.-.], which is literal in any position. */
     for (unsigned c = first; c <= last; c++)
         buf_printf(out, ispunct((int)c) ? "[.%c.]" : "%c", (int)c);
     return first && first <= last ? text : NULL;

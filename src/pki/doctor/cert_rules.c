@@ -66,8 +66,10 @@ static bool has_current_issuers(const STACK_OF(X509) *path, int64_t now_s)
     return true;
 }
 
-/* Keep the best path so far. Prefer a path that a server would accept, then one whose only fault is
- * an issuer's dates, then the first path found. */
+/* Compare this path with the best one so far, and keep the better one. The order of preference is:
+ * - a path that a server would accept;
+ * - a path whose only fault is an issuer that is expired or not yet valid;
+ * - the first path found. */
 static bool try_path(void *arg, STACK_OF(X509) *path)
 {
     const struct finder *f = arg;

@@ -94,8 +94,8 @@ static void suggest_command(const struct doctor_lint *l, const struct issued *i,
     f->fix = (char *)fix.p;
 }
 
-/* Return the CA's entry for the certificate in a file, or NULL unless this CA directory issued the
- * certificate and can renew it. */
+/* Return the CA directory's entry for the certificate in the file `path`. Returns NULL if this
+ * directory did not issue the certificate or cannot renew it. */
 static const struct issued *find_own(const struct doctor_lint *l, const char *path)
 {
     AUTO(buf_fini) struct buf pem = {0};

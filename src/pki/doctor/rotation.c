@@ -30,10 +30,10 @@ static const struct server_state unconfirmed = {
     "is not heard of: name its client and peer URLs",
     "is not confirmed as ready: include its client and peer URLs in --endpoints"};
 
-/* There is one CA for clients and one for members, and only one of them is being rotated. Return
- * true if the probed URL uses the other one, such as a client URL while the members' CA is rotated.
- * Such a URL does not reveal whether the server trusts the new CA; only the certificate that it
- * presents can be checked. */
+/* Return true if the probed URL verifies its clients with a CA other than the one being rotated.
+ * There is one CA for clients and one for members, so an example is a client URL while the members'
+ * CA is rotated. Such a URL cannot show whether the server trusts the new CA. Only the server
+ * certificate at that URL can be checked. */
 static bool serves_other_role(const struct ca_dir *a, const struct rotation_check *w,
                               const struct probe *seen)
 {
@@ -110,9 +110,11 @@ static void add_server(struct rotation_check *w, struct rotation_server s)
 }
 
 /* Report the members that have a valid intermediate CA in the CA directory, but that no probe has
- * confirmed as ready. A probe cannot identify a member that serves plaintext. So, until the new CA
- * starts to sign, report nothing if there are at least as many plaintext URLs as unconfirmed
- * members. */
+ * confirmed as ready.
+ *
+ * A probe cannot identify the member behind a plaintext URL. So, until the new CA starts to sign,
+ * assume that each plaintext URL belongs to one unconfirmed member. If that accounts for all of
+ * them, report nothing. */
 static void report_missing_members(const struct ca_dir *a, struct rotation_check *w, size_t urls)
 {
     size_t members = 0;
@@ -125,9 +127,9 @@ static void report_missing_members(const struct ca_dir *a, struct rotation_check
         if (!pki_list_contains(&w->ready, is->name))
             pki_list_add(&w->missing, 0, slice_str(is->name));
     }
-    /* When the clients' CA is rotated, a plaintext URL may be only the peer URL of a member whose
-     * client URL uses TLS. So let plaintext URLs account for unconfirmed members only if at least
-     * two URLs (client and peer) per member were given. */
+    /* When the clients' CA is rotated, a plaintext URL proves little: it may be the peer URL of a
+     * member whose client URL uses TLS. So count plaintext URLs as members only if the user gave at
+     * least two URLs (client and peer) per member. */
     bool all_named = w->role == CA_ROLE_MEMBERS || urls >= 2 * members;
     bool excused = w->r.next && all_named && w->missing.n <= w->plain;
     for (size_t i = 0; i < w->missing.n && !excused; i++)
