@@ -7,7 +7,8 @@
 struct cache_entry {
     struct keyed name; /* cache key: the caller's identity and the request */
     struct list link;
-    /* the reservation of the call in progress; NULL once its response is stored */
+    /* Set while the entry waits for a response from the cluster. NULL once the response is
+     * stored. */
     struct cache_ticket *ticket;
     uint64_t asked_ns;
     struct buf answer;

@@ -37,8 +37,8 @@ struct renewal {
     struct list sent;
     struct list served;  /* requests that the renewal in flight answers */
     struct list waiting; /* requests that wait for the next renewal */
-    /* If only one client stream requested the last renewal, that stream's `number`. 0 if several
-     * streams did. */
+    /* The `number` of the client stream that requested the last renewal, or 0 if several streams
+     * requested it. */
     uint64_t sole;
     struct timer gather;
     size_t charged;
@@ -147,9 +147,9 @@ static void on_gathered(struct timer *t)
         renew(r);
 }
 
-/* Send the next renewal now, unless it should wait for requests from other clients. It waits only
- * while the `gather` timer runs, and not if the request comes from the only client of the previous
- * renewal. */
+/* Send the next renewal if requests are waiting and no renewal is in flight. While the `gather`
+ * timer runs, delay the renewal to collect requests from other clients. Do not delay it if the
+ * first waiting request is from the client that alone requested the previous renewal. */
 static void renew_if_alone(struct renewal *r)
 {
     if (!list_empty(&r->sent) || list_empty(&r->waiting))
@@ -166,8 +166,8 @@ static void on_renewed(struct renewal *r, const struct pb_lease_keep_alive_respo
     if (answer->ttl > 0 && answer->ttl < 20 * KEEP_ALIVE_GATHER_MS / 1000)
         gather_ms = (uint64_t)answer->ttl * 1000 / 20;
     uint64_t served = 0;
-    /* Answering a client may read its next request. r stays in the `sent` list during this loop, so
-     * that such a request waits for the next renewal. */
+    /* Answering a client can cause its next request to be read during this loop. Keep r in the
+     * `sent` list until the loop ends, so that the new request waits for the next renewal. */
     for (struct list *item; (item = list_pop(&r->served)); served++) {
         struct renew_request *w = CONTAINER_OF(item, struct renew_request, link);
         struct keepalive_stream *k = w->client;

@@ -87,8 +87,8 @@ static void on_health_late(struct timer *t)
     report_health(CONTAINER_OF(t, struct pending_request, limit), &status);
 }
 
-/* Check the cluster's health with a Range request. Concurrent HTTP requests share one such read,
- * which is not canceled when they end. */
+/* Check the cluster's health with a Range request. Concurrent HTTP requests share one Range
+ * request. It keeps running even if those HTTP requests end first. */
 static void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct grpcproxy *p = arg;
@@ -97,7 +97,8 @@ static void serve_health(void *arg, struct rpc_http_request *req)
     struct pb_range_request range = {.key = SLICE_LIT("a"), .count_only = true};
     list_add_tail(&p->health_requests, &e->link);
     if (p->health.stream.call && client_call_turn(p->health.stream.call) != p->up.turn)
-        /* The read was sent to an endpoint that the proxy no longer uses. */
+        /* Cancel the running health check: it was sent to an endpoint that the proxy no longer
+         * uses. */
         upstream_stream_close(&p->health.stream);
     if (p->health.stream.active)
         return;

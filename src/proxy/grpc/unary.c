@@ -12,8 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* If a transaction has more writes than this, the whole cache is cleared instead of each key
- * range. */
+/* If a transaction has more writes than this, clear the whole cache instead of invalidating each
+ * written key range. */
 #define INVALIDATED_MAX 128u
 
 struct relay {
@@ -246,8 +246,9 @@ static void vet_revoke(struct relay *r)
     upstream_call_begin(&r->upstream_call);
 }
 
-/* Apply --namespace to the request. Returns false if the call has been ended here and must not be
- * forwarded. The results of check_size, look_in_cache and check_loop mean the same. */
+/* Apply --namespace to the request. Returns false if this function has ended the call, which must
+ * then not be forwarded. check_size, look_in_cache and check_loop also return false in that
+ * case. */
 static bool enter_namespace(struct relay *r)
 {
     struct rpc_call *call = r->call;

@@ -15,8 +15,9 @@ struct side_conn {
     struct client_conn *conn;
     struct preflight preflight;
     size_t streams;
-    /* Each canceled stream counts against this connection's stream limit for a while. This is the
-     * time at which the last one stops counting. */
+    /* A server limits how often streams may be canceled. So canceled streams count against this
+     * connection's stream limit until this time. Each cancellation adds UPSTREAM_CANCEL_MS to
+     * it. */
     uint64_t calm_ns;
 };
 
@@ -86,8 +87,8 @@ static void side_dial(struct upstream *up)
     env_after(up->env, &up->side_limit, UPSTREAM_PREFLIGHT_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Return a side connection that can carry another stream. If there is none, return NULL and set
- * *full to the number of side connections. */
+/* Return a side connection (an extra connection for long-lived streams) that can carry another
+ * stream. If all are full, return NULL and set *full to their number. */
 static struct side_conn *side_with_room(struct upstream *up, size_t *full)
 {
     uint64_t now_ns = env_now_ns(up->env);
@@ -157,10 +158,11 @@ static void on_heard(void *arg)
     liveness_heard(arg);
 }
 
-/* Check that the member still responds. This uses a gRPC health check, because HTTP/2 pings at this
- * rate would violate the member's --grpc-keepalive-min-time. The check also runs if there is no
- * other endpoint to switch to. It keeps a load balancer from closing the connection as idle, which
- * would restart every watch. */
+/* Check that the member still responds. Use a gRPC health check, because HTTP/2 pings at this rate
+ * would violate the member's --grpc-keepalive-min-time.
+ *
+ * The check is useful even if there is no other endpoint to switch to. Without this traffic, a load
+ * balancer could close the connection as idle, which would restart every watch. */
 static bool check_member(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -178,9 +180,9 @@ static bool check_member(struct liveness *l)
     return true;
 }
 
-/* The member has stopped responding, so switch to the next endpoint. The calls in progress on that
- * member are aborted only once some endpoint is ready again, because the whole network may be
- * down. */
+/* The member has stopped responding, so switch to the next endpoint. Do not abort the calls in
+ * progress on that member yet, because the whole network may be down. They are aborted when some
+ * endpoint is ready again. */
 static void on_silent(struct liveness *l)
 {
     struct upstream *up = CONTAINER_OF(l, struct upstream, liveness);
@@ -247,8 +249,9 @@ static void poll_preflight(struct upstream *up)
     env_after(up->env, &up->limit, UPSTREAM_BACKOFF_MS * (uint64_t)NS_PER_MS);
 }
 
-/* Advance the setup of a new connection for long-lived streams. It needs its own initial check
- * (preflight.c), because one address may lead to several members. */
+/* Continue setting up a new connection for long-lived streams. Run the initial check of the member
+ * (preflight.c) on this connection too. It may reach a different member than the main connection,
+ * even though the address is the same. */
 static void poll_next_side(struct upstream *up)
 {
     struct side_conn *s = up->next_side;
@@ -424,8 +427,8 @@ static void leave_endpoint(const struct upstream_stream *l)
         next_endpoint(up);
 }
 
-/* Reopen the stream, unless all attempts are used. There is one attempt per endpoint plus one,
- * because the first failure may only mean that the connection was stale. */
+/* Reopen the stream. Returns false if no attempts are left. The number of attempts is the number of
+ * endpoints plus one, because the first failure may only mean that the connection was stale. */
 static bool try_again(struct upstream_stream *l)
 {
     if (l->failures >= l->up->connector.count)

@@ -119,9 +119,9 @@ void subscriber_canceled(struct subscriber *s, const struct pb_watch_response *r
                                                         .cancel_reason = r->cancel_reason});
 }
 
-/* Return true if the client reads too slowly to be sent more events. This is never true unless more
- * than RPC_QUEUED_LOW bytes are queued, which guarantees a later call of on_drained to resume the
- * watches. */
+/* Return true if the client reads too slowly to be sent more events. The result is true only if
+ * more than RPC_QUEUED_LOW bytes are queued. That condition guarantees that on_drained is called
+ * later and resumes the watches. */
 static bool is_slow(const struct watch_stream *a)
 {
     const struct http_budget *budget = a->upstream->proxy->opt.budget;
@@ -179,8 +179,8 @@ void subscriber_events(struct subscriber *s, const struct batch *b)
 }
 
 /* Return true if a progress notification with this revision may be sent to a client's watch. The
- * reported revision must never decrease, as it could after a switch to a lagging member, and must
- * not precede the watch's start revision. */
+ * revision must not be lower than one already reported, which could happen after a switch to a
+ * lagging member. It must also not be lower than the watch's start revision. */
 static bool has_reached(const struct subscriber *s, int64_t revision)
 {
     return revision + 1 >= s->next && revision >= s->progress_sent && revision >= s->start;
@@ -196,9 +196,13 @@ void subscriber_progress(struct subscriber *s, const struct pb_watch_response *r
                        &(struct pb_watch_response){.header = r->header, .watch_id = s->id});
 }
 
-/* Answer a client's progress request. Returns false if the watches have not caught up yet, so the
- * request must be repeated. Like a server, drop the request if the stream has no watch, or if one
- * of its watches is paused for a slow client or starts at a future revision. */
+/* Answer a client's progress request. Returns false if the watches have not caught up yet; the
+ * request must then be repeated.
+ *
+ * As a server does, send no answer and return true if:
+ * - the stream has no watch, or
+ * - a watch is paused because the client reads too slowly, or
+ * - a watch starts at a future revision. */
 bool watch_stream_progress(struct watch_stream *a, struct pb_response_header *header)
 {
     size_t alive = 0;

@@ -57,8 +57,8 @@ static void send_request(struct watch_upstream *l, const struct pb_watch_request
 
 /* ---- Creating, merging and freeing broadcasts ---- */
 
-/* Cancel the broadcast's watch on the cluster. Do not call this while a response to the broadcast's
- * create request can still arrive. */
+/* Cancel the broadcast's watch on the cluster. A broadcast is one watch on the cluster that client
+ * watches share. Do not call this while the response to its create request can still arrive. */
 static void retire(struct watch_broadcast *f)
 {
     struct watch_upstream *l = f->upstream;
@@ -291,8 +291,9 @@ static void on_progress(struct watch_broadcast *f, const struct pb_watch_respons
 
 /* ---- Progress requests for the whole stream ---- */
 
-/* Send a progress request, and repeat it periodically. A server does not answer while any watch on
- * the stream is catching up, and that watch may belong to another client. */
+/* Send a progress request to the cluster, and repeat it periodically until it is answered. A server
+ * ignores the request while any watch on the stream is catching up. The stream is shared, so even
+ * another client's watch can cause that. */
 static void request_progress(struct watch_upstream *l)
 {
     struct pb_watch_progress_request none = {0};
@@ -373,7 +374,8 @@ static void dispatch(struct watch_upstream *l, struct pb_watch_response *r)
         rpc_unhold(CONTAINER_OF(item, struct watch_stream, released)->call);
 }
 
-/* Reset all broadcasts after the stream to the cluster has ended, which also ended its watches. */
+/* The stream to the cluster has ended, and all watches on it have ended too. Mark each shared watch
+ * (broadcast) as not yet created, and free those that no client uses. */
 static void forget_watches(struct watch_upstream *l)
 {
     list_each (item, &l->broadcasts) {

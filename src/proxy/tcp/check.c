@@ -44,9 +44,10 @@ static void on_fail(void *arg, enum rc rc, const char *why)
 {
     struct tcp_check *k = arg;
     k->dial = NULL;
-    /* Two errors count as an answer, so that the endpoint is not declared dead. Running out of file
-     * descriptors says nothing about the endpoint. A refused connection may come from a draining
-     * load balancer, which still serves its existing connections. */
+    /* Do not declare the endpoint dead after these two errors; treat them as an answer:
+     * - This process has run out of file descriptors, which says nothing about the endpoint.
+     * - The connection was refused. A draining load balancer does that while it still serves its
+     *   existing connections. */
     if (rc == RC_NO_FDS || strcmp(why, strerrordesc_np(ECONNREFUSED)) == 0)
         k->answered(k->arg);
 }

@@ -35,7 +35,7 @@ struct remote {
     struct list conns;     /* the open client connections to this endpoint */
     struct liveness liveness;
     struct tcp_check half_close;
-    struct tcp_check check; /* fallback check with an HTTP request, after `half_close` */
+    struct tcp_check check; /* check by HTTP request, used if `half_close` gets no answer */
     bool awaited;           /* a client has sent data since the last answered health check */
     bool silent;            /* deactivated for not responding; must answer a health check */
 };
@@ -230,8 +230,8 @@ static void on_timer(struct timer *t)
 
 /* ---- Silent endpoints ---- */
 
-/* Check that a quiet endpoint is alive. While all clients are idle, use TCP keepalive rather than a
- * test connection, which etcd would log as a failed handshake on a TLS port. */
+/* Check that a quiet endpoint is alive. While all its clients are idle, use TCP keepalive, because
+ * on a TLS port etcd would log a test connection as a failed handshake. */
 static bool check_remote(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -239,7 +239,7 @@ static bool check_remote(struct liveness *l)
         return false;
     const struct io_conn *c = CONTAINER_OF(r->conns.next, struct gateway_conn, in_remote)->server;
     bool replaceable = r->gateway->active & ~r->bit;
-    if (l->quiet_ms == LIVENESS_CHECK_MS) { /* an earlier check may never be answered */
+    if (l->quiet_ms == LIVENESS_CHECK_MS) { /* cancel earlier checks, which may hang forever */
         tcp_check_cancel(&r->half_close);
         tcp_check_cancel(&r->check);
     }
@@ -260,7 +260,7 @@ static void on_check_answered(void *arg)
         activate(r);
 }
 
-/* The endpoint is silent. Close its connections; only clients know what is safe to retry. */
+/* The endpoint does not respond. Close its connections; each client decides what to retry. */
 static void on_silent(struct liveness *l)
 {
     struct remote *r = CONTAINER_OF(l, struct remote, liveness);
@@ -348,9 +348,9 @@ static void on_unprobed(void *arg, enum rc rc, const char *why)
     r->probe_ns = 0;
 }
 
-/* Generate the HTTP request that detects a loop. If the request arrives at this gateway, the
- * gateway deactivates the endpoint. The token in it must be unpredictable, or any client could
- * cause that. */
+/* Generate the HTTP request that detects a loop. If the request arrives back at this gateway, the
+ * gateway deactivates the endpoint. The request contains a random token, so that a client cannot
+ * forge it to deactivate an endpoint. */
 static void make_probe(struct remote *r)
 {
     uint64_t number = 0;

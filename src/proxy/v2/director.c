@@ -21,9 +21,9 @@ static void on_check_data(struct fetch_pool_call *call, struct slice piece)
     fetch_pool_consumed(call, piece.n);
 }
 
-/* A health check has ended. The endpoint counts as alive unless the connect failed or the check
- * timed out. A rejected TLS handshake or a local resource limit is no reason to abort the requests
- * on working connections. */
+/* A health check has ended. The endpoint counts as alive unless connecting failed or the check
+ * timed out. Other errors, such as a rejected TLS handshake or a local resource limit, must not
+ * abort the requests on the endpoint's working connections. */
 static void on_check_over(struct fetch_pool_call *call, const struct fetch_pool_result *end)
 {
     if (!end->server_failed || (end->step != FETCH_POOL_DIAL && end->rc != RC_TIMEOUT))
@@ -39,7 +39,8 @@ static bool check_endpoint(struct liveness *l)
     uint64_t tried = (uint64_t)1 << (e - e->director->v);
     if (!fetch_pool_is_busy(e->up))
         return false;
-    if (!director_pick(e->director, &tried)) { /* no other endpoint could take over */
+    /* Skip the check if there is no other endpoint to fail over to. */
+    if (!director_pick(e->director, &tried)) {
         liveness_heard(l);
     } else if (!e->check.conn) {
         const struct http_request get = {.method = SLICE_LIT("GET"),

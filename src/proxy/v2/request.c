@@ -174,7 +174,9 @@ static void on_over(struct fetch_pool_call *call, const struct fetch_pool_result
     struct proxy *p = x->proxy;
     if (end->outcome != FETCH_POOL_DONE)
         refresh_soon(p->refresh);
-    if (x->answering) { /* a truncated response must not look complete to the client */
+    /* The response to the client has already begun. If the call failed, abort that response, so
+     * that the client does not take it as complete. */
+    if (x->answering) {
         x->then = end->outcome == FETCH_POOL_DONE ? HTTP_PULL_END : HTTP_PULL_FAIL;
         drop_body(x);
         http_stream_resume(x->stream);

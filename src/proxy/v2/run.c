@@ -222,7 +222,8 @@ static enum rc open_tls(struct proxy_daemon *d, struct err *err)
     d->shows_certificate = has_pair(own);
     tls_guard_keys();
     clients.proxy = true;
-    peers.enabled = text_is_set(peer->cert); /* a proxy has no peer listener */
+    /* A proxy has no peer listener, so load the peer TLS settings only if a certificate is set. */
+    peers.enabled = text_is_set(peer->cert);
     enum rc rc = tls_config_open(&d->clients, d->daemon.loop, &clients, err);
     if (rc == RC_OK)
         rc = tls_config_open(&d->peers, d->daemon.loop, &peers, err);
