@@ -134,7 +134,8 @@ enum rc convert_run(const struct conf *conf, const struct restore_options *opt,
     enum rc rc = disk_open(&disk, opt->path, 0, &db, NULL);
     if (rc != RC_OK)
         rc = disk_open(&disk, opt->path, DISK_READ, &db, err);
-    if (rc == RC_OK) /* the lock also keeps etcd from starting */
+    /* Lock etcd's database. This detects a running etcd, and keeps etcd from starting. */
+    if (rc == RC_OK)
         rc = lock_check(file_lock(db), opt->path, err);
     if (rc == RC_LOCKED)
         rc = err_set(err, RC_LOCKED, "etcd is running on %s: stop it first", conf->data_dir);

@@ -35,8 +35,8 @@ static void note_change(void *arg, const struct wal_entry *e)
     *(bool *)arg |= e->kind == WAL_CHANGE && e->index > 1;
 }
 
-/* Return true if no member was ever added. Only a WAL that still has its first entry can prove
- * that. */
+/* Return true if no member was ever added to the cluster. Returns false if the WAL's first entry is
+ * gone, because the removed entries may have added one. */
 static bool never_grew(struct wal_options options)
 {
     struct wal_recovered found;

@@ -123,8 +123,9 @@ void identity_compare(const struct identity *id, const char *first, size_t membe
     AUTO(mem_free_at) char *given = flags_address(conf);
     AUTO(mem_free_at) char *why = NULL;
     const char *token = conf->initial_cluster_token;
-    /* Skip this check with SRV discovery: the stored URL then comes from the SRV record, and may
-     * differ from the advertised address. */
+    /* Warn if the peer URLs in the flags differ from the stored ones. Do not warn with SRV
+     * discovery, where the stored URL comes from the SRV record and may differ from the advertised
+     * one. */
     if (!*conf->discovery.domain && has_chosen_urls(conf) && strcmp(given, id->address) != 0) {
         why = mem_printf(
             ONCE "; this member keeps its stored peer URLs (%s) until `member update` changes them",

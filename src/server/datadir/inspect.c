@@ -82,7 +82,7 @@ static bool is_write(const struct wal_entry *e)
     switch (r.field) {
     case RAFT_REQUEST_ALARM: /* `endpoint health` lists the alarms through the Raft log */
         return !lists_alarms(r.body);
-    /* may be automatic, and changes nothing if no key was ever written */
+    /* A compaction may be automatic, and changes nothing if no key was ever written. */
     case RAFT_REQUEST_COMPACTION:
     case RAFT_REQUEST_LEVEL_RAISE:
     case RAFT_REQUEST_MEMBER_BEGIN:
@@ -141,7 +141,8 @@ static enum rc examine(struct inspection *s, struct env *env, const struct datad
     if (restored || s->member == 0 || !store_is_unwritten(s, &meta))
         return RC_OK;
     rc = read_log(s, env, dir, &log, &writes, err);
-    /* If entries are missing from the log, they may have been writes. */
+    /* Treat the member as having data if the WAL contains a write. Do the same if entries are
+     * missing from the WAL, because they may have been writes. */
     if (rc != RC_OK || writes.found || log.next_index <= meta.applied_index ||
         log.first_index > meta.applied_index + 1)
         return rc;

@@ -133,7 +133,8 @@ static enum rc refuse_etcd(const char *data_dir, enum switch_dir_kind kind, stru
 
 enum rc layout_find(const char *data_dir, const char *wal_dir, enum layout *out, struct err *err)
 {
-    /* With --wal-dir, a WAL in member/wal may belong to the database in DATA/moat. */
+    /* With --wal-dir, WAL files in member/wal do not count as data of member/, because they may
+     * belong to the database in DATA/moat. */
     bool member_has_data =
         has(data_dir, STORE_DIR "/db") || (!*wal_dir && has_suffix_in(data_dir, LOG_DIR, ".seg"));
     if (moat_is_separate(data_dir) && !member_has_data)
@@ -201,8 +202,9 @@ static void change_link(const char *data_dir, const char *below, const char *fro
         make_link(data_dir, below, to);
 }
 
-/* Change MARK before DATA/moat; layout_complete undoes this in the reverse order. If a crash left
- * the RESTORED prefix only on DATA/moat, layout_check_link would reject the directory. */
+/* Add the RESTORED prefix to the targets of both links, MARK first. If a crash left the prefix only
+ * on DATA/moat, layout_check_link would reject the directory. layout_complete removes the prefixes
+ * in the reverse order. */
 void layout_mark_restored(const char *data_dir)
 {
     change_link(data_dir, MARK, "snap", RESTORED "snap");

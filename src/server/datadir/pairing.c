@@ -68,7 +68,7 @@ static enum rc check_owner(struct env *env, const struct datadir *dir, struct st
     uint64_t log_member;
     struct slice left;
     store_owner(storage, &cluster, &member);
-    /* wal_open will report an unreadable WAL */
+    /* Accept a WAL with the database's IDs. Ignore an unreadable WAL, which wal_open reports. */
     if (wal_owner(env, dir->wal, &log_cluster, &log_member) != RC_OK ||
         (log_cluster == cluster && log_member == member))
         return RC_OK;

@@ -130,10 +130,10 @@ static enum rc check_reports(const struct pb_recover_report *v, size_t n, struct
     return RC_OK;
 }
 
-/* Return true if the member `winner` can become the leader without losing writes of `newest`, the
- * member with the newest log. The members of a quorum may all have been restored from old copies,
- * which none of their reports shows. Starting that quorum would then discard the writes that only
- * `newest` has. */
+/* Return true if `winner` can become the leader without losing writes of `newest`, the member with
+ * the newest log. Even a quorum can lack committed writes: all its members may have been restored
+ * from old copies, and their reports do not show that. Starting such a quorum would discard the
+ * writes that only `newest` has. */
 static bool election_keeps(const struct pb_recover_report *newest,
                            const struct pb_recover_report *winner, bool newest_lost)
 {
@@ -149,7 +149,8 @@ enum rc recover_reports_compare(const struct pb_recover_report *v, size_t n, str
     enum rc rc = check_reports(v, n, err);
     if (rc != RC_OK)
         return rc;
-    /* Find the newest report. A member that has lost data may still be ahead of the others. */
+    /* Find the report with the newest log. Include members that have lost data, because they may
+     * still be ahead of the others. */
     for (size_t i = 1; i < n; i++) {
         int order = recover_reports_order(&v[i], newest);
         if (order > 0 || (order == 0 && recover_reports_has_lost_data(newest, v, n)))

@@ -162,9 +162,9 @@ static void apply(const struct replay *r, uint64_t term, struct slice body,
         (void)state_turn(r->state);
 }
 
-/* Use up one revision for a write that was lost. Each later write then gets a revision at least as
- * high as the one that its client saw. Otherwise a key could get a different value at a revision
- * that clients already know. */
+/* Advance the revision by one in place of a lost write, by putting and deleting a dummy key. Each
+ * later write then gets a revision at least as high as its original one. Without this, a revision
+ * that clients have already seen could be reused for a different value. */
 static void use_revision(const struct replay *r)
 {
     struct kv *kv = state_kv(r->state);
@@ -205,7 +205,7 @@ static void replay_entry(struct replay *r, const struct wal_entry *e)
     apply(r, e->term, f.field == RAFT_REQUEST_NONE ? (struct slice){0} : e->body, &reply);
     buf_fini(&reply.body);
     if (f.field ==
-        RAFT_REQUEST_V2) /* complete a v2 delete now, so that no commit stores only part of it */
+        RAFT_REQUEST_V2) /* finish a v2 delete now, so that it is never committed partly */
         (void)state_turn(r->state);
     r->applied += f.field != RAFT_REQUEST_NONE;
     bool changed = kv_revision(state_kv(r->state)) != before;

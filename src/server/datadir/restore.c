@@ -48,7 +48,8 @@ static enum rc map_file(const char *path, struct slice *out, struct err *err)
     return RC_OK;
 }
 
-/* "expected sha256" is etcdutl's text, which scripts search for. */
+/* Verify the SHA-256 hash at the end of the snapshot. The error begins with etcdutl's text
+ * "expected sha256", because scripts search for it. */
 static enum rc verify_hash(const char *path, struct slice map, struct err *err)
 {
     uint8_t sum[DIGEST_SHA256_LEN];
@@ -167,9 +168,9 @@ static enum rc write_snapshot(struct storage *from, int fd, struct err *err)
     return rc == RC_END ? RC_OK : rc;
 }
 
-/* Return true if the restore should look for a WAL that continues the source file. A file that is
- * not named "db" is taken to be an earlier copy of the database. A WAL next to such a file is
- * ignored, unless --from-wal-dir is given. */
+/* Return true if the restore should look for a WAL with entries newer than the source file. That is
+ * the case with --from-wal-dir, or if the file is named "db". A file with another name is assumed
+ * to be an earlier copy of the database, so a WAL next to it is ignored. */
 static bool may_have_wal(const struct restore_options *opt)
 {
     const char *slash = strrchr(opt->path, '/');
@@ -298,7 +299,7 @@ static enum rc fill_whole(const struct filling *f, struct import_result *out, st
 
 static void note_entry(void *arg, const char *name)
 {
-    /* lost+found only shows that this is a mount point */
+    /* A directory with only lost+found is a mount point, and counts as empty. */
     *(bool *)arg |= strcmp(name, "lost+found") != 0;
 }
 

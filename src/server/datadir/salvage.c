@@ -166,8 +166,9 @@ static void salvage_revisions(struct salvage *s)
     int64_t last = get_number(s, META_REVISION, 1);
     for (size_t i = 0; i < t->n; i++) {
         struct remaining_row *row = &t->rows[i];
-        /* An older format stored deletions with a checksum that does not cover their revision.
-         * Damage to that revision goes unnoticed, so check that it is plausible. */
+        /* Mark a deletion as damaged if its revision is too high or repeats the previous row's. The
+         * checksum cannot always detect this: in an older format, a deletion's checksum does not
+         * cover its revision. */
         if (row->key.n == REVISION_TOMBSTONE_LEN)
             row->damaged |= (has_marks && revision_of(row) > last) ||
                             (i > 0 && !row[-1].damaged && slice_has_prefix(row->key, row[-1].key));
@@ -330,9 +331,9 @@ static struct position position_of(const struct salvage *s)
     struct position at = {.cluster_id = r->cluster_id,
                           .member_id = r->member_id,
                           .old_cluster_id = (uint64_t)get_number(s, META_RECOVERED, 0)};
-    /* Decide whether the stored applied index can be trusted. It can if the stored revision matches
-     * the salvaged rows; otherwise, replaying the WAL from that index would write some rows twice.
-     * The index may be missing only if nothing was ever committed to the database. */
+    /* Trust the stored applied index only if the stored revision matches the salvaged rows. With a
+     * mismatch, replaying the WAL from that index would write some rows twice. If no index is
+     * stored, the position is known only for a database to which nothing was ever committed. */
     at.known = applied.in.n > 0 ? get_number(s, META_REVISION, 0) == s->revision
                                 : !r->tables[TABLE_META].damaged && s->revision == 1;
     at.index = rd_u64(&applied);
@@ -474,6 +475,7 @@ enum rc salvage_check_wal(const struct salvage_source *from, struct storage *sto
     rc = read_wal(from, &at, &wal, err);
     *ahead = wal.n > 0;
     if (*ahead)
-        from->report->n = reported; /* salvage_open will report these lines again */
+        /* Remove the lines that read_wal has added, because salvage_open will report them again. */
+        from->report->n = reported;
     return rc;
 }

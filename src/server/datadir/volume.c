@@ -65,9 +65,8 @@ enum rc volume_check(const char *db, const char *log, uint64_t request_bytes, st
 
 enum rc volume_check_database(const char *dir, uint64_t bytes, struct err *err)
 {
-    uint64_t growth =
-        /* a larger database preallocates more */
-        min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES);
+    /* The extra space that a database of this size preallocates. */
+    uint64_t growth = min_u64(4 * bytes, STORE_ROOM_BYTES - STORE_ROOM_FIRST_BYTES);
     return check(dir, dir, DB_BYTES + growth + bytes, err);
 }
 

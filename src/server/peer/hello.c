@@ -16,7 +16,8 @@ static struct slice take_text(struct rd *r)
     return rd_bytes(r, rd_u16(r));
 }
 
-/* These fields are optional, because moat 0.2 and older do not send them. */
+/* Read the peer's two cluster feature levels (see struct peer_hello). Both are optional, because
+ * moat 0.2 and older do not send them. */
 static void take_levels(struct rd *r, unsigned *level, unsigned *founding_level)
 {
     *level = r->in.n > 0 ? rd_u8(r) : LEVEL_BASE;

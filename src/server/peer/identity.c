@@ -26,8 +26,8 @@ bool identity_is_alone(const struct peers *p)
            consensus_is_leader(member_consensus(p->opt.member));
 }
 
-/* The leader must also have been heard from recently. Raft's state is not enough: a learner never
- * starts an election, so it would remember a dead leader forever. */
+/* Another member counts as the leader only if it was heard from recently. Asking Raft is not
+ * enough: a learner never starts an election, so it would remember a dead leader forever. */
 bool identity_has_known_leader(const struct peers *p)
 {
     uint64_t leader = consensus_leader(member_consensus(p->opt.member));
@@ -87,9 +87,9 @@ enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct er
     return rc;
 }
 
-/* An open connection cannot wait for the pinned keys (pins.h) to be read from disk. If that would
- * be necessary, the check fails and the connection is closed. The peer then reconnects, and the
- * handshake does wait. */
+/* Check the peer's identity again on a connection that is already open. This check cannot wait for
+ * the pinned keys (pins.h) to be read from disk, so it fails if a read is needed. The peer then
+ * reconnects, and the check during the handshake does wait. */
 bool identity_holds(struct peers *p, struct identity_claim *claim)
 {
     struct err unused = {0};

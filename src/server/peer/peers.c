@@ -161,9 +161,9 @@ static void want(const struct peers *p, struct wanted *v, size_t *n, uint64_t id
         v[(*n)++] = (struct wanted){id, urls};
 }
 
-/* Try the URLs that a peer sent in its hello before its URLs in the member list. The peer may have
- * moved while this member was down. This member then needs the log entry with the new URLs, but
- * cannot get that entry until its replies reach the peer. */
+/* Put the URLs from the peer's hello message in front of its URLs from the member list. The peer
+ * may have moved while this member was down, so the member list may be outdated. This member cannot
+ * get the log entry with the new URLs until its replies reach the peer. */
 static void add_own_urls(const struct peers *p, struct wanted *w)
 {
     const char *own = announced_urls(p, w->id);

@@ -97,8 +97,9 @@ static void on_done(struct job *job)
     peers_review(s->peers);
 }
 
-/* Start a job that writes `line`, if not empty, and reads the files, unless a job is already
- * running. When the job ends, all waiting connections are checked again. Returns RC_AGAIN. */
+/* Start a worker job that writes `line` (if it is not empty) and then reads the pin files. No job
+ * is started if one is already running. When the job ends, all waiting connections are checked
+ * again. Always returns RC_AGAIN. */
 static enum rc await_disk(struct pins *s, enum pin_file which, const char *line, struct err *why)
 {
     if (!s->busy) {
@@ -196,9 +197,9 @@ enum rc pins_check(struct peers *p, struct identity_claim *claim, struct err *wh
     if (claim->reading == 0)
         claim->reading = s->readings + s->busy + 1;
     bool stranger = identity_is_stranger(p, claim->member);
-    /* A known member also waits while the worker is busy with another job. An unknown member does
-     * not: it is checked again for every message, and a check that has to wait closes an open
-     * connection. */
+    /* Wait until the files have been read. For a known member, also wait for any other running job.
+     * For an unknown member, do not: its key is checked again for every message, and a check that
+     * has to wait would close its open connection. */
     if (s->readings < claim->reading || (s->busy && !stranger))
         return await_disk(s, which, "", why);
     if (s->failure.rc != RC_OK) /* a key that cannot be read or stored is not trusted */

@@ -15,7 +15,7 @@ struct probes {
     struct list list;
 };
 
-/* Either end of a connection on which each side sends one message. */
+/* The protocol layer for both ends of a probe connection. Each end sends one message. */
 struct exchange {
     struct layer layer;
     struct frames in;
@@ -190,7 +190,8 @@ static void dial(struct probe *p)
 static void on_timer(struct timer *t)
 {
     struct probe *p = CONTAINER_OF(t, struct probe, timer);
-    /* Timeout. The server may be an HTTP server that waits for the end of a request line. */
+    /* The connection is open, but no answer came in time. Assume a server other than moat, such as
+     * an HTTP server that waits for the end of a request line. */
     if (p->bottom) {
         decide(p, PROBE_FOREIGN, "the server does not respond");
         p->bottom->below->finish(p->bottom->below);

@@ -17,7 +17,7 @@ struct receiver {
     struct identity_claim claim;
     struct buf hello; /* the saved hello, while the identity checks are pending */
     uint64_t from;    /* the peer's member ID; 0 until its hello is accepted */
-    /* the hello waits for its identity checks; `deadline` is now their timeout */
+    /* The identity checks for the hello are pending, and `deadline` is their timeout. */
     bool postponed;
     bool for_state;   /* the connection carries a snapshot */
     bool has_message; /* a message has arrived after the hello */
@@ -37,7 +37,8 @@ static struct receiver *receiver_of(struct layer *l)
 static void end_connection(struct receiver *i)
 {
     i->over = true;
-    if (!i->feeding) /* during receiver_feed, the current message may point into this buffer */
+    /* Do not free the input buffer during receiver_feed: the current message may point into it. */
+    if (!i->feeding)
         frames_fini(&i->in);
     snapshot_recv_disconnected(i->peers->snapshot_recv, i);
     i->layer.below->finish(i->layer.below);
@@ -60,8 +61,8 @@ static enum rc call_back(struct peers *p, struct identity_claim *claim, struct s
                    claim->member, *trouble ? trouble : "no response");
 }
 
-/* Verify the peer's identity. An unknown member with a certificate must also answer at its peer
- * URLs (identity.h). */
+/* Verify the peer's identity. If the peer has a certificate but is not a known member, also connect
+ * back to its peer URLs, and wait until it answers there (identity.h). */
 static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice urls,
                      struct err *why)
 {
@@ -210,10 +211,12 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     a.level = own.level;
     a.instance = p->opt.instance;
     a.founding_level = own.founding;
-    /* A removed member stops at once if the answer proves, with random numbers from the Raft log,
-     * that it comes from the member's own cluster. Send that proof only if the hello is addressed
-     * to this member's ID. Otherwise a replaced member that still runs at this URL could stop the
-     * members of the cluster that replaced it. */
+    /* Add random numbers from the Raft log to the answer. They prove to a removed member that the
+     * answer comes from its own cluster, and it then stops at once.
+     *
+     * Add them only if the hello is addressed to this member's ID. This member may have been
+     * replaced and still run at its old URL. It must not stop the members of the cluster that
+     * replaced it. */
     if (h.to == p->opt.self)
         member_prove_history(p->opt.member, a.marks);
     peer_answer_encode(&a, &i->out);
@@ -277,10 +280,10 @@ static bool is_for_members(struct slice message)
                              (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
 
-/* Return true if an unknown member may send this message. Normally, Raft's messages are accepted,
- * because the unknown member may be a new leader. A single-member cluster needs no other leader. If
- * the sender has a certificate, such a cluster accepts only LINEAGE, the message with which members
- * compare their histories. */
+/* Return true if an unknown member may send this message. Raft's messages are normally accepted,
+ * because the sender may be a new leader. A single-member cluster needs no other leader, so it is
+ * stricter with a sender that has a certificate. It then accepts only LINEAGE, the message with
+ * which members compare their histories. */
 static bool is_open_to_strangers(const struct receiver *i, struct slice message)
 {
     enum { LINEAGE = 70 };
@@ -289,8 +292,8 @@ static bool is_open_to_strangers(const struct receiver *i, struct slice message)
     return !is_for_members(message);
 }
 
-/* Return true if the connection may stay open under the current membership. Otherwise, the peer
- * learns the reason when it reconnects. */
+/* Return true if the connection may stay open under the current membership. No reason is sent when
+ * it is closed; the peer gets the reason when it reconnects. */
 static bool may_stay(struct receiver *i)
 {
     return !member_has_left(i->peers->opt.member, i->from) && identity_holds(i->peers, &i->claim);
@@ -310,10 +313,10 @@ static enum rc take(struct receiver *i, struct slice message)
     struct err err = {0};
     if (i->from == 0) /* a peer must send nothing else until its hello is answered */
         return i->postponed ? RC_MALFORMED : take_hello(i, message, true);
-    /* The peer discards its responses to this member until it has read the answer to its hello. The
-     * peer's first message shows that it has read that answer, so member_accepted now repeats the
-     * outstanding requests. It must run before member_receive, because it also forgets what the
-     * peer has reported about its history. */
+    /* Repeat the outstanding requests to the peer (member_accepted) when its first message arrives.
+     * That message shows that the peer has read the answer to its hello; until then, the peer
+     * discards its responses to this member. Do this before member_receive, because member_accepted
+     * also clears what the peer has reported about its history. */
     if (!i->has_message && !i->for_state)
         member_accepted(i->peers->opt.member, i->from);
     i->has_message = true;

@@ -72,7 +72,8 @@ static void count_disconnect(struct sender *o)
 
 static void back_off(struct sender *o, const char *why)
 {
-    /* after a backoff, no connection to the peer's last IP address was attempted */
+    /* `guessing` means that the failed attempt dialed the peer's last known IP address. Clear it if
+     * the state is still SENDER_BACKOFF, because nothing was dialed this time. */
     o->guessing = o->guessing && o->state != SENDER_BACKOFF;
     if (!o->snapshot_send)
         count_disconnect(o);
@@ -153,7 +154,8 @@ static void become_active(struct sender *o)
     peer_stats_of(&p->peer_stats_table, o->id)->connected = true;
     member_connected(p->opt.member, o->id, true);
     snapshot_recv_reconnected(p->snapshot_recv, o->id);
-    /* an unknown member's incoming connection is accepted only once this one works */
+    /* An unknown member's incoming connection waits until this outgoing connection works. Check the
+     * incoming connections again now. */
     if (identity_is_stranger(p, o->id))
         peers_review(p);
 }

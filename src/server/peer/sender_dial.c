@@ -84,7 +84,7 @@ void sender_set_urls(struct sender *o, const char *urls)
     struct conf_urls next = {0};
     sender_review_identity(o);
     if (conf_urls_parse(slice_str(urls), &next, &err) != RC_OK)
-        return; /* the URLs were validated when the member was added */
+        return; /* not expected: the URLs were validated when the member was added */
     bool moved = !are_same(&o->urls, &next);
     if (moved)
         sender_stop_dialling(o);
@@ -107,7 +107,8 @@ void sender_follow(struct sender *o, bool moved)
         o->guessing = false;
         sender_start_timer(o, 0);
     } else if (!o->dial && moved && old && slice_is(dialled, old)) {
-        /* the peer has a new IP address, and its old machine may have vanished silently */
+        /* The connection goes to the peer's old IP address. Close it, because the old machine may
+         * have disappeared without closing it. */
         sender_hang_up(o);
     }
 }

@@ -56,7 +56,8 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     o->instance = a.instance;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);
-    /* this attempt dialed the peer's last known IP address, where another server may run now */
+    /* Do not act on the refusal if this attempt dialed the peer's last known IP address. Another
+     * server may have that address now. */
     if (o->guessing)
         return RC_CLOSED;
     snprintf(why, sizeof(why), "the peer rejected this member: %.*s", (int)a.why.n,

@@ -58,9 +58,9 @@ void sender_explain_close(const struct sender *o, enum rc why, char *text, size_
     const char *known = o->layer.below->why;
     if (o->explained)
         snprintf(text, cap, "%s", o->last_error);
-    /* With TLS 1.3, a client learns that its certificate was rejected only after the TLS
-     * handshake. */
     else if (o->state == SENDER_HANDSHAKE && known && conf_url_is_tls(sender_url(o)))
+        /* With TLS 1.3, a client learns that its certificate was rejected only after the TLS
+         * handshake. */
         snprintf(
             text, cap,
             "the peer rejected this member's certificate (see the peer's log for the reason): %s",

@@ -228,8 +228,8 @@ static bool awaits(const struct snapshot_recv *f, uint64_t member)
     return f && f->from == member && !f->over && !is_whole(f);
 }
 
-/* Stop requesting snapshots. Only an upgrade can fix the error, and an upgrade restarts this member
- * anyway. */
+/* Stop requesting snapshots until this member restarts. This is for errors that only an upgrade can
+ * fix, and an upgrade includes a restart. */
 static void give_up_for_good(struct snapshot_recv *f, const char *why)
 {
     struct peers *p = f->peers;
@@ -347,8 +347,8 @@ static void write_more(struct snapshot_recv *f)
         submit(&f->writing, write_portion, on_written);
 }
 
-/* Start the next sync and the next write. Only one write may run ahead of the sync. A sync flushes
- * everything that has been written, so more writes would make it slow. */
+/* Start the next sync and the next write. Allow only one write job while a sync is running. A sync
+ * flushes everything that has been written, so more writes would make it slow. */
 static void store_more(struct snapshot_recv *f)
 {
     if (f->writing.busy)
@@ -378,9 +378,8 @@ static void resume_receiving(struct snapshot_recv *f)
         submit(&f->writing, adopt_file, on_adopted);
 }
 
-/* Return true if the peer from which this member fetches a database for a repair has failed. A
- * repair needs this check. In an ordinary transfer, a new leader's offer of a snapshot replaces a
- * failed sender. */
+/* During a repair, return true if the peer that sends its database has failed. Other snapshot
+ * transfers do not need this check: if their sender fails, the new leader offers a snapshot. */
 static bool has_source_failed(struct snapshot_recv *f)
 {
     struct peers *p = f->peers;
@@ -401,9 +400,9 @@ static void on_poll(struct timer *t)
         snapshot_recv_close(f); /* this member has caught up from another leader's log */
     else if (f->peers->opt.repairs && has_source_failed(f))
         give_up(f, "the peer has stopped sending its database");
-    /* Repeat the request even while connected, because the sender may be gone without closing the
-     * connection. */
     else
+        /* Repeat the request even while connected, because the sender may be gone without closing
+         * the connection. */
         request_snapshot(f);
 }
 

@@ -13,8 +13,8 @@
 
 #define BATCH_BYTES  ((size_t)8 * TRANSFER_PART_BYTES)
 #define VERIFY_BYTES (8u << 20)
-/* If a send is late by at most this much, the following sends may go faster to keep the average
- * rate. */
+/* Tolerance of the rate limit. If a send is late by at most this much, the following sends may go
+ * faster to keep the average rate. */
 #define LATE_NS (20 * (uint64_t)NS_PER_MS)
 
 /* The state of the transfer on the current connection. */
@@ -150,7 +150,9 @@ static void on_done(struct job *job)
     }
     if (s->state == SEND_OPENING && !verifying) {
         s->state = SEND_WAITING;
-        p->seen = UINT64_MAX; /* makes peers_turn call snapshot_send_set_urls */
+        /* Invalidate the cached version of the peer list, so that the next peers_turn calls
+         * snapshot_send_set_urls. */
+        p->seen = UINT64_MAX;
     }
     extend_idle_timeout(s);
     resume_sending(s);

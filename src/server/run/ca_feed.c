@@ -59,9 +59,9 @@ static enum rc apply_issuer(struct ca_feed *f)
                                        .server_certs = value_of(f, MAILBOX_SERVER_CERTS),
                                        .is_revoked = is_revoked,
                                        .arg = f->revocations->feeds[REVOCATIONS_PEERS].config->tls};
-    /* Install the member's SSH certificate before its issuer (its own intermediate CA). During a CA
-     * rotation, a member that uses its new issuer is assumed to have its new SSH certificate
-     * too. */
+    /* Install the member's new SSH certificate first, and then its new intermediate CA (issuer).
+     * During a CA rotation, a member that uses its new issuer is assumed to have the new SSH
+     * certificate too. */
     enum rc rc = route_files_follow(offer.dir, offer.issuers, &f->err);
     return rc == RC_OK ? issuer_adopt(&offer, &f->err) : rc;
 }
@@ -137,7 +137,8 @@ static void on_applied(struct job *job)
     if (f->err.rc == RC_OK)
         log_info(env->log, "pki.updated", "key", STR(k->name), "revision", U64((uint64_t)k->seen));
     if (f->err.rc != RC_OK && f->err.rc != RC_END) {
-        /* Each attempt copies the values of all keys involved, so wait longer if there are many. */
+        /* Retry later. The delay grows with the number of values, because each attempt copies them
+         * all. */
         k->retry_ns = env_now_ns(env) + f->values_n * CA_FEED_RETRY_MS * (uint64_t)NS_PER_MS;
         warn(env, k, f->err.text);
     } else if (f->subject == CA_FEED_SEALED) {

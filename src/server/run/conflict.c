@@ -63,10 +63,12 @@ static bool fits_flags(const struct conf *conf, const struct members *ms,
            (conf->initial_cluster_state == CONF_CLUSTER_EXISTING || member == self->id);
 }
 
-/* Return true if this response settles which cluster is running, so that no further server needs to
+/* Return true if this response shows which cluster is running, so that no further server needs to
  * be asked. It must come from this member's own cluster, or from a working cluster that lists this
- * server's peer URLs. A cluster counts as working if at least two members have client URLs. A
- * server always reports its own client URLs, but it knows another member's only after a quorum has
+ * server's peer URLs.
+ *
+ * A cluster counts as working if at least two members have client URLs. One is not enough, because
+ * a server always reports its own. It knows another member's client URLs only after a quorum has
  * committed them. */
 static bool is_decisive(void *arg, const struct remote_members *r)
 {
@@ -128,10 +130,10 @@ static void log_single(const struct first_start *f, struct slice other_urls)
     log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));
 }
 
-/* A member of another cluster has connected. Check whether that is the cluster that this server's
- * flags describe, which was then bootstrapped without this server. If so, the peer's cluster ID and
- * the member ID that it wants to reach equal the IDs computed from the flags. A cluster that has
- * added this server later would use other IDs. */
+/* A member of another cluster has connected. Detect the case in which this server runs alone, while
+ * the other members in its flags have bootstrapped the cluster without it. The peer's `cluster` and
+ * the member ID `to` then equal the IDs computed from the flags. A cluster that added this server
+ * later would use other IDs. */
 static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice urls)
 {
     struct first_start *f = arg;

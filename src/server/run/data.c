@@ -23,8 +23,8 @@
 
 /* ---- Event loop ---- */
 
-/* Log that the server is ready. Other programs wait for these log lines, so log each line only
- * once, and only when it is true. */
+/* Log that the server is ready. Other programs wait for these log lines, so each line is logged
+ * only once, and not before the server has reached that state. */
 void server_announce(struct server *s)
 {
     if ((s->published && s->ready) || member_service(s->open.member) != MEMBER_SERVES_ALL)
@@ -122,8 +122,8 @@ static enum rc open_storage(void *arg, struct member_identity *id, struct storag
 static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
 {
     struct server *s = arg;
-    /* Stop running the event loop between database rows, as was done while loading. From now on,
-     * that would fire the member's timers in the middle of a read. */
+    /* During loading, a callback ran the event loop between database rows. Remove that callback,
+     * because it would now fire the member's timers in the middle of a read. */
     store_on_row(s->open.storage, NULL, NULL);
     /* Loading the revisions made their pages resident. Release that memory. */
     if (rc == RC_OK && !s->conf->memory_mlock)
@@ -173,7 +173,9 @@ static void resolve_identity(struct server *s)
     const struct members *members = state_members(member_state(s->open.member));
     size_t count = members->n ? members->n : consensus_servers(q, voters, MEMBERS_MAX);
     if (members->n && !members_find(members, id.member))
-        count = 0; /* size unknown: the stored member list predates this member */
+        /* The stored member list is from before this member joined, so the cluster size is
+         * unknown. */
+        count = 0;
     s->id.cluster_id = id.cluster;
     s->id.member_id = id.member;
     identity_set_address(&s->id, id.address);
@@ -390,7 +392,8 @@ enum rc server_open(struct server *s, const struct life_step *step, struct err *
         return open_for_repair(s, step->reconciles, err);
     bool installed = s->open.storage;
     enum rc rc = open_with_database(s, step->reconciles, err);
-    /* these connections were only told that a snapshot is being installed */
+    /* Shut down the connections that were accepted while the database was closed. They were only
+     * told that a snapshot is being installed. */
     http_conns_shutdown(&s->conns);
     if (rc == RC_OK && installed)
         log_info(s->env->log, "server.state_installed", "revision",
@@ -419,7 +422,8 @@ void server_close(struct server *s, const struct life_step *step)
         member_stop(s->open.member);
     io_loop_on_turn(s->loop, NULL, NULL);
     if (s->open.services.api) {
-        member_refuse_all(s->open.member); /* proposals can outlive their connections */
+        /* Fail the pending proposals, which can remain after their connections have closed. */
+        member_refuse_all(s->open.member);
         services_close(&s->open.services);
         audit_log_pause(s->audit, consensus_applied(member_consensus(s->open.member)));
     }

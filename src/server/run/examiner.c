@@ -93,8 +93,8 @@ static bool comes_from(const struct tls_refusal *r, const struct pb_member *m)
     return false;
 }
 
-/* Find a connection from this peer that was refused recently. If it is found at index i of the
- * recent TLS errors, set bit i in *taken. */
+/* Find a connection from this peer that was refused recently. If it is entry i of the recent TLS
+ * errors, set bit i in *taken, so that the caller does not report that error twice. */
 static bool find_refusal(const struct examiner *e, const struct peers_link *link,
                          const struct pb_member *m, unsigned *taken, struct pb_peer_refusal *out)
 {

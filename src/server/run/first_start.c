@@ -73,14 +73,14 @@ static bool has_stored_ids(const struct first_start *f)
     return f->id->cluster_id == f->inspection.cluster && f->id->member_id == f->inspection.member;
 }
 
-/* Plan the start for a restored database. With --initial-cluster-state=existing, the flags are left
- * over from joining an earlier cluster (as in a kubeadm manifest), so the restored member runs
- * alone. */
+/* Plan the start for a restored database. With --initial-cluster-state=existing, the member starts
+ * as a single-member cluster. Its flags are then assumed to be left over from joining an earlier
+ * cluster, as in a kubeadm manifest. */
 static enum rc plan_restored(struct first_start *f, struct err *err)
 {
     const struct conf *conf = f->conf;
-    /* Discovery has not run yet. Run it only for SRV records, because a discovery token may be used
-     * up. */
+    /* Discovery is configured but has not run yet. Plan to run it only for DNS SRV discovery,
+     * because a discovery token may already be used up. */
     if (f->undiscovered) {
         f->plan = *conf->discovery.domain && !joins(conf) ? FIRST_START_ADOPT : FIRST_START_OPEN;
         return RC_OK;

@@ -77,7 +77,8 @@ enum rc installing_await(struct installing *i, enum rc (*fn)(void *arg, struct e
 {
     struct call c = {.job = {.run = call_run, .done = call_done}, .fn = fn, .arg = arg, .err = err};
     worker_submit(io_loop_env(i->loop)->workers, QUEUE_STORE, &c.job);
-    while (!c.done) /* a signal stops the loop, but not the worker */
+    /* A signal can stop the event loop early. Keep waiting, because the worker still runs. */
+    while (!c.done)
         io_loop_run_until(i->loop, UINT32_MAX, is_set, &c.done);
     return c.rc;
 }

@@ -64,9 +64,9 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
                              struct identity *id, struct err *err)
 {
     bool matched[CONF_MEMBERS_MAX] = {0};
-    /* With --initial-cluster-state=new, a member that was added later may have flags that list all
-     * planned members. Members are added one at a time, so the cluster need not have all of them
-     * yet. */
+    /* Skip the comparison with --initial-cluster if the cluster is still growing. This server was
+     * then added with `member add`, but has --initial-cluster-state=new and may list all planned
+     * members. Members are added one at a time, so the cluster may not have all of them yet. */
     const struct pb_member *self = find_self(&(struct starter){conf, id}, r);
     bool grows = conf->initial_cluster_state == CONF_CLUSTER_NEW && self && !has_run(self) &&
                  self->id != id->member_id;
@@ -175,7 +175,8 @@ static bool has_same_token(const struct conf *conf, const struct remote_members 
     bool same = find_id(r, ids_member(&url, 1, conf_cluster_token(conf)));
     for (size_t i = 0; i < conf->member_count; i++)
         same = same || find_id(r, configured[i].id);
-    /* a founding member's URL in the flags may differ from the one in its ID */
+    /* Also try the peer URLs in the response, because a member's ID may have been computed from a
+     * URL other than the one in this server's flags. */
     for (size_t i = 0; i < r->n; i++) {
         url = r->v[i].peer_urls_n > 0 ? arena_string(&arena, r->v[i].peer_urls[0]) : "";
         same = same || r->v[i].id == ids_member(&url, 1, conf_cluster_token(conf));
@@ -206,7 +207,8 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     *out = r.v ? JOIN_UNCONFIRMED : JOIN_UNANSWERED;
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
-    if (rc != RC_OK) /* normal for the first member to start */
+    /* No other member has answered, which is normal for the first member to start. */
+    if (rc != RC_OK)
         return RC_OK;
     const struct pb_member *self = find_self(&s, &r);
     if (has_run(self))
@@ -244,9 +246,10 @@ static bool prevents_founding(void *arg, const struct remote_members *r)
     return has_same_token(s->conf, r) && !both_unused;
 }
 
-/* Report whether this server can stop waiting to be added, and bootstrap the cluster. That requires
- * the server that caused the wait to be in the configured cluster now. It must have restarted into
- * that cluster, or list this server as a member that has not run yet. */
+/* Report whether this server can stop waiting to be added, and bootstrap the cluster. The response
+ * must come from the server that caused the wait, and have the configured cluster ID. If it lists
+ * this server, this server must not have run yet. If it does not, the other server must have
+ * changed its cluster since the wait began. */
 static bool permits_founding(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
@@ -301,7 +304,7 @@ static bool conflicts_with_restored(void *arg, const struct remote_members *r)
 {
     const struct starter *s = arg;
     const struct pb_member *self = find_self(s, r);
-    /* with this flag, restored data starts a single-member cluster */
+    /* With --initial-cluster-state=existing, restored data starts a single-member cluster. */
     if (s->conf->initial_cluster_state == CONF_CLUSTER_EXISTING)
         return self || r->cluster == s->id->cluster_id;
     if (r->cluster == s->id->cluster_id)

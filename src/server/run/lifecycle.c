@@ -10,8 +10,9 @@
 
 /* ---- Events ---- */
 
-/* Map an error to a lifecycle event. RC_FOREIGN can also mean that the data files do not match each
- * other. Waiting would not fix that, so it maps to LIFE_FAILED. */
+/* Map an error to a lifecycle event. RC_FOREIGN does not always become LIFE_FOREIGN (the data
+ * belongs to another member or cluster). It can also mean that the data files do not match each
+ * other. Waiting would not fix that, so that case becomes LIFE_FAILED. */
 static enum life_event failure_event(const struct server *s, enum rc rc)
 {
     if (rc != RC_FOREIGN || !s->open.member)
@@ -71,7 +72,8 @@ void server_on_damage(void *arg, bool midway)
     note_damage(s, member_damage(s->open.member));
 }
 
-/* Removal is not a failure. Like etcd, the server exits with status 0, so it is not restarted. */
+/* This member was removed from the cluster, which is not a failure. Like etcd, the server exits
+ * with status 0, so that it is not restarted. */
 static void on_removal_answered(struct timer *t)
 {
     struct server *s = CONTAINER_OF(t, struct server, removed);

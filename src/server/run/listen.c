@@ -6,8 +6,8 @@
 #define REPAIR_IDLE_MS 200u
 
 /* Create the HTTP layer for a connection. During a repair, or while the server waits to join a
- * cluster, requests would fail. Make gRPC clients use other endpoints then, because etcd's client
- * does not retry a failed write. */
+ * cluster, requests would fail, and etcd's client does not retry a failed write. In those states,
+ * delay the HTTP/2 handshake (deters_grpc), so that gRPC clients use other endpoints. */
 static struct layer *serve(struct server *s, struct http_handler *handler,
                            const struct http_peer *peer)
 {

@@ -47,10 +47,11 @@ static bool has_url(const struct identity *id, const char *url)
                          url);
 }
 
-/* Report whether the stored data belongs to this server, because a server with a copy of another
- * member's volume must not vote as that member. `listed` is this server's URL in the members file.
- * If the data does not match it, a match with the flags is enough, so that a mistake in that file
- * does not stop the right member. */
+/* Report whether the stored data belongs to this server. A server with a copy of another member's
+ * volume must not vote as that member.
+ *
+ * The data must match either `listed`, this server's URL in the members file, or the flags. The
+ * flags are accepted too, so that a mistake in that file does not stop the right member. */
 static bool is_own_data(const struct server *s, const char *listed)
 {
     const struct pb_member *self =

@@ -54,7 +54,7 @@ void peer_transport_follow_route(struct peer_transport *o)
         return;
     o->has_route = true;
     enum rc rc = peer_route_set(o->loop, o->conf, &(struct err){0});
-    must(rc == RC_OK); /* cannot fail: the files are read only at SSH login */
+    must(rc == RC_OK); /* cannot fail: the SSH files are not read until a connection logs in */
     log_info(
         io_loop_env(o->loop)->log, "peer.over_ssh", "what",
         STR("all members accept connections through SSH, so this member now dials them that way"));
@@ -101,10 +101,12 @@ static struct layer *on_known(void *arg, bool member)
 {
     const struct caller *c = arg;
     struct peer_transport *o = c->peer_transport;
-    if (member && !o->peers) /* the peer layer is closed; the member will reconnect */
+    /* The server accepts no Raft connections at the moment, so the peer will have to reconnect. */
+    if (member && !o->peers)
         return o->serve_probe ? o->serve_probe(o->arg) : NULL;
-    /* On an incoming connection, this member sends no log entries, only small messages such as
-     * lease renewals. TCP may therefore retransmit them more often. */
+    /* Limit TCP's retransmission backoff, so that data arrives soon after an outage. That costs
+     * little on an incoming connection, where this member sends only small messages such as lease
+     * renewals, and no log entries. */
     if (member && c->peer.conn)
         io_conn_limit_backoff(c->peer.conn);
     return member ? peers_accept(o->peers, c->peer.address, c->certificate)

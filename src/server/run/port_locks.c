@@ -10,7 +10,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define LOCK_WAIT_MS 3000u /* sshd's check of each login holds the lock briefly */
+/* Time to wait for a port's lock file, which sshd locks briefly when it checks a login. */
+#define LOCK_WAIT_MS 3000u
 
 static bool is_held(const struct port_locks *locks, uint16_t port)
 {
@@ -25,9 +26,9 @@ static bool demands_certificate(const struct listening *at)
     return at->tls && !at->mixed && text_is_set(at->tls->opt.tls.cacert);
 }
 
-/* Lock the file that permits sshd to forward connections to one port. If the port does not require
- * mutual TLS, fail. Running with the file unlocked would not be safe: an SSH session from before
- * the server's restart could still reach the port. */
+/* Lock the port's lock file; sshd forwards connections to the port only while that lock is held.
+ * Fail if the port does not require mutual TLS. Leaving the file unlocked would not protect such a
+ * port, because an SSH session from before the server's restart could still reach it. */
 static enum rc take_one(struct port_locks *locks, const char *pki, const struct listening *at,
                         struct err *err)
 {

@@ -113,7 +113,7 @@ static enum rc consult(struct asking *a, const char *url, struct remote_members 
                        struct err *why)
 {
     const struct remote_members_query *q = a->query;
-    *why = (struct err){0}; /* report the last failure */
+    *why = (struct err){0}; /* clear the previous error, so that the last one is reported */
     out->url = url;
     enum rc rc = ask_one(a, url, out, why);
     return rc == RC_OK && q->accept && !q->accept(q->arg, out) ? RC_END : rc;

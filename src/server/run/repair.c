@@ -42,8 +42,9 @@ static enum rc check_room(const struct datadir *d, struct err *err)
                    damaged_path(d));
 }
 
-/* A repair keeps the damaged database under another name. If such a file remains from a recent
- * repair, fail. If it is older, rename it to make room for the next one. */
+/* Fail if the database was already repaired recently. Each repair keeps the damaged database under
+ * another name, and that file's mtime is the time of the repair. If the file is old, rename it, so
+ * that this repair can use the name. */
 static enum rc check_recurrence(const struct repair *r, struct err *err)
 {
     const struct datadir *d = r->dir;
@@ -273,9 +274,9 @@ void repair_end(struct repair *r)
              STR(data_bytes(r->dir->damaged) > 0 ? todo : "check the disk"));
 }
 
-/* Log an error if the database file was deleted. The file stays intact while it is open, and it may
- * be the only copy, because the same mistake can affect every member. The server therefore must not
- * close the file to begin a repair. */
+/* Log an error if the database file was deleted, but do not begin a repair, which would close the
+ * file. The data stays intact only while the file is open. It may be the only copy, because the
+ * same mistake can affect every member. */
 static void report_deleted_file(struct repair *r)
 {
     uint64_t now = env_now_ns(r->env);

@@ -14,7 +14,7 @@ struct route {
     struct list idle; /* idle connection, kept for the next request */
     char *source;     /* an IP address to dial instead of the host name, or NULL */
     bool tried;       /* a request has been sent since `source` was last set */
-    /* accept no new `source` until this time, so that the host name is tried too */
+    /* `source` is not replaced before this time, so that the host name also gets an attempt. */
     uint64_t hint_ns;
 };
 
@@ -90,8 +90,9 @@ static void note_source(struct server_contact *c, uint64_t member, struct slice 
     struct route *route = c->route;
     const char *source = arena_string(&arena, url_split_host(address).name);
     uint64_t now_ns = env_now_ns(c->all->env);
-    /* A server closes its connections when it joins the cluster. Pass its IP address to the peer
-     * layer again; otherwise the next attempt to connect to it would use DNS. */
+    /* The other server may have closed its peer connections, as it does when it joins the cluster.
+     * Pass its known IP address to the peer layer again, so that the next attempt to connect uses
+     * that address instead of DNS. */
     const char *known = t->peers ? peers_source(t->peers, member) : NULL;
     if (known && strcmp(known, source) == 0 && !member_reaches(t->member, member))
         peers_note_source(t->peers, member, address);

@@ -117,7 +117,8 @@ static void log_rejected(struct revocation_feed *f)
                                               WARNING_EVERY_MS, WARNINGS_BURST))
         return;
     f->logged = hash;
-    if (f->err.rc == RC_EXISTS) /* normal if a newer CRL file was installed by hand */
+    /* An outdated CRL in the key is normal if a newer CRL file was installed by hand. */
+    if (f->err.rc == RC_EXISTS)
         log_info(env->log, "tls.crl_ignored", "key", BYTES(f->key), "why", STR(f->err.text));
     else
         log_warn(env->log, "tls.crl_ignored", "key", BYTES(f->key), "why", STR(f->err.text),

@@ -53,14 +53,17 @@ static enum rc start(void *arg, struct err *err)
     if (rc == RC_OK)
         examiner_start(&s->examiner, s->env, &s->peer_transport, &s->clients, &s->peers,
                        &s->open.services);
-    /* prepare a switch from etcd before listening, so that clients use other members meanwhile */
+    /* Prepare a switch from etcd to moat before listening, so that clients use other members in the
+     * meantime. */
     if (rc == RC_OK)
         rc = switching_begin(s, err);
     if (rc == RC_OK && !s->switching.dir)
         rc = first_start_inspect(&s->first_start, err);
-    if (rc == RC_OK) /* before creating data, so that a failed first start leaves no files */
+    /* Listen before creating data, so that a failed first start leaves no files. */
+    if (rc == RC_OK)
         rc = server_listen(s, err);
-    if (rc == RC_OK) /* after listening, so that only a usable member registers with discovery */
+    /* Run discovery after listening, so that a member that cannot listen does not register. */
+    if (rc == RC_OK)
         rc = first_start_prepare(&s->first_start, err);
     if (rc == RC_OK && *s->conf->members_file)
         rc = membership_start(s, err);
@@ -68,7 +71,8 @@ static enum rc start(void *arg, struct err *err)
         server_adopt_data(s);
     if (rc == RC_OK)
         rc = server_advance(s);
-    if (rc == RC_OK) /* before announcing readiness, after which a stop signal may come */
+    /* Catch signals before announcing readiness, because a stop signal may follow at once. */
+    if (rc == RC_OK)
         rc = daemon_catch_signals(&s->daemon, err);
     if (rc == RC_OK)
         rc = listeners_begin(&s->listeners, err);
@@ -80,7 +84,7 @@ static enum rc start(void *arg, struct err *err)
 
 static enum rc run(void *arg, struct err *err)
 {
-    (void)err; /* the same as s->err */
+    (void)err; /* errors go to s->err, which is the same pointer */
     return server_advance(arg);
 }
 

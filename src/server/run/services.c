@@ -23,7 +23,8 @@ void services_close(struct services *s)
     if (!s->api)
         return;
     learner_lag_stop(&s->lag);
-    api_free(s->api); /* first, because the requests that it fails still use s->v2 and s->web */
+    /* Free the API first. It fails the pending requests, which still use s->v2 and s->web. */
+    api_free(s->api);
     s->api = NULL;
     web_fini(&s->web);
     v2_api_fini(&s->v2);

@@ -30,9 +30,9 @@ static struct fetch_request *request_members(const struct standalone *s,
     return x;
 }
 
-/* Report whether the response shows that `m` runs as a single-member cluster. The name is compared,
- * because the URL may lead back to this server. IDs would not reveal that: all servers that were
- * started with default flags have the same ID. */
+/* Report whether the response shows that `m` runs as a single-member cluster. The URL may lead back
+ * to this server, so also check that the response has m's name. The member ID cannot be used for
+ * that, because all servers that were started with default flags have the same ID. */
 static bool is_single(const struct fetch_request *x, const struct conf_member *m)
 {
     AUTO(remote_members_fini) struct remote_members r = {0};

@@ -92,7 +92,9 @@ enum rc switching_begin(struct server *s, struct err *err)
     s->id.member_id = owner.member;
     datadir_for_switch(c->data_dir, c->wal_dir, &s->dir);
     update_database_path(s);
-    s->daemon.defers_ready = true; /* a rolling update must wait until the member has caught up */
+    /* Notify the service manager only once the member has caught up, so that a rolling update waits
+     * for it. */
+    s->daemon.defers_ready = true;
     rc = check_flags(s, err);
     if (rc == RC_OK)
         rc = peer_transport_check_switch(c, err);
@@ -206,8 +208,8 @@ static void on_probed(void *arg, uint64_t id, enum probe_result result, const ch
                                                 [PROBE_CLOSED] = SWITCH_PROBE_CLOSED,
                                                 [PROBE_ANSWERED] = SWITCH_PROBE_ANSWERED};
     const struct server *s = arg;
-    /* A closed connection proves nothing if the member is unreachable: a TCP proxy also closes the
-     * connection when the member behind it is down. */
+    /* Count a closed connection as a failed probe if the member is also unreachable over etcd's
+     * peer protocol. The connection may have been closed by a TCP proxy whose member is down. */
     if (result == PROBE_CLOSED && !rafthttp_reaches(transport_of(s), id))
         result = PROBE_FAILED;
     switch_probed(s->switching.engine, id, results[result], why);
@@ -280,7 +282,7 @@ enum rc switching_start(struct server *s, struct err *err)
     enum rc rc = w->engine ? switch_start(w->engine, s->open.member, err) : RC_OK;
     if (rc != RC_OK || !w->engine)
         return rc;
-    s->peer_transport.member = s->open.member; /* for conflict_check */
+    s->peer_transport.member = s->open.member; /* read by the checks in conflict.c */
     s->peer_transport.id = &s->id;             /* for the Diagnose method (examiner.c) */
     w->suspended = *member_conflict(s->open.member);
     w->transport =
@@ -338,9 +340,9 @@ void switching_after_turn(struct server *s)
     }
     if (suspended || member_service(s->open.member) != MEMBER_SERVES_NOTHING)
         daemon_notify_ready(&s->daemon);
-    /* A suspended member still votes, but has stopped serving clients. When this member becomes
-     * suspended, reopen it to end its watches. They would otherwise silently miss all later
-     * events. */
+    /* A member is suspended while it has a conflict (member_conflict): it still votes, but has
+     * stopped serving clients. When this member becomes suspended, reopen it to end its watches.
+     * They would silently miss all later events if they stayed open. */
     if (suspended && !w->suspended)
         events_add(&s->events, LIFE_REOPEN);
     w->suspended = suspended;

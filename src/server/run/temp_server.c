@@ -61,7 +61,8 @@ enum rc temp_server_open(struct temp_server *s, struct conf *conf, struct err *e
     int ends[2];
     *s = (struct temp_server){.dir = mem_strdup("/tmp/moat-XXXXXX"), .go = -1};
     if (!mkdtemp(s->dir)) {
-        /* A container with a read-only root file system still has /dev/shm. */
+        /* Fall back to /dev/shm, which is writable even in a container with a read-only root file
+         * system. */
         enum rc rc = rc_of_errno(errno);
         free(s->dir);
         s->dir = mem_strdup("/dev/shm/moat-XXXXXX");

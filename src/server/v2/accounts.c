@@ -5,7 +5,8 @@
 enum v2_switch v2_accounts_switch(const struct v2_store *s)
 {
     struct v2_node node;
-    bool untouched = v2_admin_index(s) == V2_FIRST_INDEX; /* fast path for most requests */
+    /* Fast path: skip the lookup if v2 users, roles and the auth setting were never written. */
+    bool untouched = v2_admin_index(s) == V2_FIRST_INDEX;
     if (untouched || !v2_find(s, V2_ADMIN, SLICE_LIT(V2_ACCOUNTS_SWITCH), &node))
         return V2_SWITCH_OFF;
     return slice_eq(node.value, SLICE_LIT(V2_ACCOUNTS_OPENED)) ? V2_SWITCH_OPENED : V2_SWITCH_ON;

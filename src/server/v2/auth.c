@@ -241,7 +241,7 @@ static void plan_answer(struct v2_change *c, unsigned status, struct buf *json)
 {
     c->status = status;
     buf_append_u8(json, '\n');
-    /* a retried change usually has the same response, so do not copy it again */
+    /* A retried change usually builds the same response, so copy it only if it differs. */
     if (!slice_eq(c->body, buf_slice(json)))
         c->body = arena_copy(&c->call->arena, buf_slice(json));
 }

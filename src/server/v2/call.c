@@ -61,7 +61,7 @@ static struct rpc_http_reply http_reply(const struct api *a, struct v2_reply *re
                                  .content_type = reply->type ? reply->type : "application/json",
                                  .headers = numbers->headers,
                                  .header_count = numbers->n,
-                                 /* only a 405 gets the nosniff header, as from Go's http.Error */
+                                 /* Only a 405 gets the nosniff header, as with Go's http.Error. */
                                  .verbatim = reply->status != 405,
                                  .body = reply->body};
     reply->body = (struct buf){0};

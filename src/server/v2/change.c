@@ -81,7 +81,8 @@ static void written(struct member_proposal *p, struct state_reply *reply, enum m
     if (e != ETCD_OK) {
         v2_change_fail(c->call, e, api_explain_refusal(v2->api, NULL, why));
     } else if (reply->v2.code == V2_TEST_FAILED || (reply->v2.code == V2_OK && c->status == 0)) {
-        list_add_tail(v2->changes.waiting.next, &c->link); /* back to the front of the queue */
+        /* The change must be retried or needs another write. Put it at the front of the queue. */
+        list_add_tail(v2->changes.waiting.next, &c->link);
         v2->changes.n++;
     } else if (reply->v2.code == V2_OK) {
         answer(c);

@@ -136,9 +136,9 @@ static void held_closed(struct v2_call *call)
     v2_call_end(call, false);
 }
 
-/* Admit the call now, or hold it until the member is ready. Reads of this member's own data are
- * admitted earlier than other requests, when the permissions may still be stale. That includes
- * watches and quorum reads, because they are authorized again when permissions change. */
+/* Admit the call now, or hold it until the member is ready. GET and HEAD requests count as local
+ * reads, which are admitted earlier, while the permissions may still be stale. That is safe for
+ * watches and quorum reads too, because they are authorized again when permissions change. */
 static void admit_when_ready(struct v2_call *call, const struct v2_route *route)
 {
     bool local = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;

@@ -77,7 +77,7 @@ static struct v2_refusal of_member(enum etcd_error e, const char *explain)
     /* Avoid status 500 here: clients would retry the oversized request on every member. */
     if (e == ETCD_REQUEST_TOO_LARGE)
         return (struct v2_refusal){V2_INVALID_FORM, etcd_error_text(e), explain};
-    if (e == ETCD_NOT_PROPOSED) /* etcd's v2 API has no such error */
+    if (e == ETCD_NOT_PROPOSED) /* etcd's v2 API lacks this error, so report a timeout */
         e = ETCD_TIMEOUT;
     return (struct v2_refusal){V2_RAFT_INTERNAL, etcd_error_text(e), explain};
 }
@@ -193,8 +193,8 @@ static void write_done(struct member_proposal *p, struct state_reply *reply, enu
         (reply->body.n > API_WHOLE_BYTES_MAX && is_short_of_memory(q->call->api))) {
         buf_fini(&reply->body);
         count_end(q, v2_status(&reply->v2));
-        /* Close the connection, because an error response would wrongly say that the write
-         * failed. */
+        /* The response is too large to send. Close the connection, because an error response would
+         * wrongly say that the write failed. */
         v2_call_end(q->call, false);
         return;
     }
@@ -256,9 +256,9 @@ static void count_begin(struct api *a, struct keys_request *q)
     v2_counts_begin(&q->call->v2->counts, q->kind);
 }
 
-/* Report whether the member must catch up before it serves the call. Reads wait only while the v2
- * store is empty, because a member that has just joined would wrongly report that there are no
- * keys. */
+/* Report whether the member must catch up before it serves the call. Writes always wait for that.
+ * Reads wait only while the v2 store is empty, so that a member that has just joined does not
+ * wrongly report that there are no keys. */
 static bool must_catch_up(const struct v2_call *call)
 {
     bool reads = call->method == V2_CALL_GET || call->method == V2_CALL_HEAD;

@@ -58,8 +58,8 @@ void v2_list_answer(struct v2_call *call, struct v2_listing *listing)
     struct lister *l = arena_alloc(&call->arena, sizeof(*l));
     *l = (struct lister){.call = call, .listing = listing, .soon.fire = on_soon};
     v2_listing_on_lost(listing, schedule_next_part,
-                       /* If the store aborts the listing to limit memory use, end the response
-                        * without waiting for the client. */
+                       /* If the store aborts the listing to limit memory use, this callback ends
+                        * the response without waiting for the client. */
                        l);
     call->user = l;
     call->closed = on_closed;

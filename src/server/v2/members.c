@@ -224,9 +224,9 @@ static void refuse_change(const struct change *c, enum etcd_error e, const char 
         refuse(call, 409, "membership: peerURL exists");
     else if (e != ETCD_MEMBER_NOT_FOUND)
         v2_change_fail(call, e, explain);
-    /* A new member's ID is derived from its URLs and the time in seconds, so it can equal the ID of
-     * a member that was just removed. */
     else if (c->field == RAFT_REQUEST_MEMBER_ADD)
+        /* A new member's ID is derived from its URLs and the time in seconds, so it can equal the
+         * ID of a member that was just removed. */
         v2_change_fail(
             call, ETCD_ERROR_COUNT,
             "a member with these peer URLs was removed less than a second ago: try again");

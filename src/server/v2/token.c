@@ -54,7 +54,9 @@ static void propose(struct token *t, struct member_proposal *p, struct v2_reques
     r.user = t->call->http ? v2_login_user(t->call) : (struct slice){0};
     r.now_ns = (int64_t)a->opt.env->clock->wall_ns(a->opt.env->clock);
     r.expiration_ns = r.dir ? v2_expiration(r.now_ns, V2_TOKEN_TTL_S) : 0;
-    if (r.dir) /* the first write's authorization also covers the size key */
+    /* Only the write of the directory records the version of the users and roles. Its authorization
+     * also covers the second write, of the size key. */
+    if (r.dir)
         state_v2_note_rights(a->state, &r);
     (void)member_propose_v2(a->member, p, &r, t->call->origin);
 }
@@ -135,9 +137,9 @@ static bool read_size(struct v2_call *call, struct token *t)
     return size > 0;
 }
 
-/* Report whether another site's web page caused this request. A browser sends no Origin for an
- * image or a link, but it sends Sec-Fetch-Site (Fetch Metadata). Over plain HTTP it sends that
- * header only to loopback addresses, so fall back to Referer. */
+/* Report whether another site's web page caused this request. For an image or a link, a browser
+ * sends no Origin header, so check Sec-Fetch-Site (Fetch Metadata). Over plain HTTP, browsers send
+ * Sec-Fetch-Site only to loopback addresses, so fall back to Referer. */
 static bool is_of_another_page(const struct http_request *head)
 {
     struct slice site = http_request_header(head, "sec-fetch-site");

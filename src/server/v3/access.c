@@ -47,7 +47,7 @@ void access_describe_caller(struct api *a, struct rpc_call *call, struct buf *us
     } else if (simple_token_index(call->token) != 0) {
         out->token_index = simple_token_index(call->token);
         (void)simple_token_digest(slice_of(call->token.p, SIMPLE_TOKEN_LETTERS), out->token_digest);
-        /* The lookup renews the token's TTL on this member. */
+        /* Look up the token only to renew its TTL on this member. */
         (void)!auth_find_token(state_auth(a->state), call->token, &who);
         return;
     }
@@ -75,7 +75,7 @@ bool access_awaits_login(struct api *a, const struct rpc_call *call, uint64_t wa
         return false;
     uint64_t login = simple_token_index(call->token);
     /* A simple token contains the log index of its login. In a token that etcd issued, that index
-     * may be too low by one. */
+     * may be too low by one. So if such a token is not known yet, wait for one more entry. */
     if (login == state_applied(a->state) && state_etcd_version(a->state) >= 5 &&
         !auth_find_token(state_auth(a->state), call->token, &(struct auth_who){0}))
         login++;
@@ -213,7 +213,8 @@ static enum etcd_error authorize_keys(struct api *a, struct rpc_call *call, enum
     if (e == ETCD_OK)
         e = auth_may(auth, &who, need, key, range_end, why);
     if (e == ETCD_OK && who.revision != 0 && who.revision != auth_revision(auth))
-        e = ETCD_AUTH_OLD_REVISION; /* a future revision: the token is from another cluster */
+        /* The token has a future auth revision, so it comes from another cluster. */
+        e = ETCD_AUTH_OLD_REVISION;
     return e;
 }
 
@@ -307,11 +308,12 @@ bool access_still_allows(struct api *a, struct slice user, enum auth_need need, 
 
 /* ---- Methods ---- */
 
-/* With the access setting `tenants`, methods that etcd opens to everybody require a login. Report
- * whether this call is an exception. Methods marked `anonymous` are. So are Txn and Watch with a
- * token, which is checked later: clients expect the error for a watch's expired token within the
- * stream. MemberList through the JSON gateway is an exception too, because Patroni calls it before
- * logging in. */
+/* The access setting `tenants` requires a login for methods that etcd opens to everybody. Report
+ * whether this call is one of the exceptions:
+ * - Methods marked `anonymous`.
+ * - Txn and Watch with a token. The token is checked later, because clients expect the error for a
+ *   watch's expired token within the stream.
+ * - MemberList through the JSON gateway, because Patroni calls it before logging in. */
 static bool is_for_strangers(const struct rpc_call *call)
 {
     if (call_is_method(call, METHOD_MEMBER_LIST))

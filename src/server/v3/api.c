@@ -13,9 +13,9 @@
 
 #include <stdlib.h>
 
-/* End a streaming or waiting call if its user has lost the permission for it. This includes Watch
- * and Observe, although they also check the permission before each event. By the next event, a
- * deleted user's name may belong to a new user, who would pass that check. */
+/* End a streaming or waiting call if its user has lost the permission for it. Watch and Observe
+ * also check the permission before each event, but that is not enough. By the next event, a deleted
+ * user's name may belong to a new user, who would pass that check. */
 static void recheck_stream(void *arg, struct rpc_call *call)
 {
     static const struct slice none = {0};

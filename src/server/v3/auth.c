@@ -66,9 +66,9 @@ static bool has_room(struct api *a, struct rpc_call *call, uint32_t field)
     return false;
 }
 
-/* State of an AuthEnable call, allocated in the call's arena. While v3 authentication is enabled,
- * the v2 API is blocked until root unblocks it. AuthEnable first revokes any such unblocking that
- * remains from an earlier time. */
+/* State of an AuthEnable call, allocated in the call's arena. Enabling v3 authentication blocks the
+ * v2 API until root unblocks it. If root has unblocked it in the past, AuthEnable first undoes
+ * that. */
 struct enabling {
     struct member_proposal proposal;
     struct api *api;
@@ -251,8 +251,8 @@ static void password_hashed(struct password_job *j)
     pool_work_free(w);
 }
 
-/* Check the permission before the slow hashing, not only when the entry is proposed. An overlong
- * password skips this check, because etcd reports that error first. */
+/* Check that the caller may set passwords, before time is spent on hashing. The check is skipped
+ * for a password that is too long, because etcd reports the length error first. */
 static bool may_set_passwords(struct api *a, struct rpc_call *call, struct slice password)
 {
     static const struct slice none = {0};
@@ -288,7 +288,7 @@ static void add_with_unset_password(struct api *a, struct rpc_call *call, struct
 {
     static const char letters[] =
         "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    enum { SALT_END = 28 }; /* the salt's last character holds only two bits */
+    enum { SALT_END = 28 }; /* index of the last character of a bcrypt salt, which holds 2 bits */
     AUTO(buf_fini) struct buf hash = {0};
     AUTO(buf_fini) struct buf encoded = {0};
     AUTO(buf_fini) struct buf request = {0};

@@ -152,10 +152,10 @@ static void replace_all(struct backup_reports *b, struct pb_backup_report *repor
     adopt(b, &encoded);
 }
 
-/* Report whether the report `next` replaces `old`, although it comes from another host. A backup is
- * normally identified by a marker object in its bucket. If the process that writes the backup could
- * never read the bucket, only its host identifies it. Once that process has stopped, as when its
- * pod is replaced, the next report for the same URL replaces its report. */
+/* Return true if the report `next` replaces `old`, although it comes from another host. A backup is
+ * normally identified by a marker object in its bucket. If its writer could never read the bucket,
+ * the backup is identified only by the writer's host, which changes when a pod is replaced. Such a
+ * report is therefore replaced by the next one for the same URL, once its writer has stopped. */
 static bool is_succeeded(const struct pb_backup_report *old, const struct pb_backup_report *next)
 {
     return old->marker_id == 0 && slice_eq(old->target, next->target) &&

@@ -350,8 +350,8 @@ static bool refuse_manual_change(struct api *a, struct cluster_refusal *why)
     return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
 }
 
-/* The log entry includes max_learners, because that limit is a flag of this server and may differ
- * on other members. */
+/* The request carries max_learners into the Raft log, so that all members apply the same limit even
+ * if their flags differ. */
 bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, struct buf *request,
                     struct cluster_refusal *why)
 {

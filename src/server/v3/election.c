@@ -62,8 +62,8 @@ static struct election_call *new_election_call(struct api *a, struct rpc_call *c
     return k;
 }
 
-/* Start a transaction that executes `op` only if the leader's key still has the same create
- * revision. */
+/* Start a transaction that executes `op` only if `leader` still leads the election, that is, if its
+ * key still has the same create revision. */
 static void ask_leader(struct election_call *k, const struct pb_leader_key *leader,
                        struct pb_request_op *op)
 {
@@ -282,7 +282,7 @@ static void first_seen(struct internal_call *e, const struct internal_answer *an
     if (fine)
         return;
     free_state(o);
-    rpc_end(call); /* like etcd, end the stream without an error */
+    rpc_end(call); /* The read failed. Like etcd, end the stream without an error. */
 }
 
 void serve_observe(void *arg, struct rpc_call *call, struct slice message)

@@ -37,8 +37,8 @@ const char *api_explain_full_disks(struct api *a)
     }
     struct consensus_quorum quorum = consensus_quorum(a->consensus);
     buf_clear(&a->full_disks);
-    /* No full disk is known here: the leader's report on the members' disks has not arrived yet, or
-     * the leader runs an earlier release. */
+    /* This member may not know yet whose disk is full. The leader's report on the members' disks
+     * may not have arrived, or the leader may run an earlier release. */
     if (full == 0)
         buf_append_str(&a->full_disks,
                        "the disk is full on another member, which `moat doctor` names");

@@ -244,11 +244,12 @@ const char *api_explain_space(struct api *a, struct rpc_call *call)
         return QUOTA_USED_UP;
     uint64_t now = env_now_ns(a->opt.env);
     if (a->space.text.n > 0 && now - a->space.computed_ns < EXPLAIN_NS)
-        /* reuse the recent text, because many writes may be refused */
+        /* Reuse the cached explanation, because many writes may be refused in a short time. */
         return (const char *)a->space.text.p;
     struct usage u = {0};
-    /* Skip the measurement while the keys of a large, ended lease are still being deleted in the
-     * background. Measuring would then block the event loop. */
+    /* Measure the space used by each prefix. Skip this while the keys of a large expired or revoked
+     * lease are being deleted in the background, because measuring would then block the event
+     * loop. */
     if (!kv_is_deferring(state_kv(a->state)))
         usage_find(state_kv(a->state),
                    &(struct usage_request){

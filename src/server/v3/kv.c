@@ -99,7 +99,8 @@ bool api_acquire_range_slot(struct api *a, struct rpc_call *call, struct user_sh
                             size_t bytes)
 {
     const struct http_budget *budget = a->opt.budget;
-    /* API_WHOLE_BYTES_MAX is added for the first part of the response. */
+    /* Check the user's memory limit. Besides `bytes`, the first part of the response needs
+     * API_WHOLE_BYTES_MAX. */
     if (!user_share_admit_bytes(a, call, bytes + API_WHOLE_BYTES_MAX))
         return false;
     if (a->lazy_ranges >= API_LAZY_RANGES_MAX)
@@ -231,9 +232,11 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 
 /* ---- Writes ---- */
 
-/* Return the extra bytes to charge for `puts` puts with ignore_value. Such a put stores the key's
- * old value again, but etcd does not count that value. If the user has limits, assume the largest
- * possible values, because writes in progress may change the values before this one is applied. */
+/* Estimate how many extra bytes the puts with ignore_value will write; `puts` is their number. Such
+ * a put stores the key's old value again, although etcd does not count that value.
+ *
+ * Return 0 if the user has no write limits. If it has, assume the largest possible values, because
+ * other writes may change the values before this one is applied. */
 static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
 {
     struct auth_who who;
@@ -244,8 +247,8 @@ static size_t kept_cost(struct api *a, struct rpc_call *call, size_t puts)
     if (!limits_bound_writes(&l))
         return 0;
     uint64_t stored = l.max[PB_LIMIT_KIND_BYTES];
-    /* The user may store more than its limit allows: values may be older than the limit, or written
-     * by another user. */
+    /* The old values cannot be larger than all of the user's data. That data can exceed the user's
+     * limit, if it was written before the limit was set or by another user. */
     if (stored < most) {
         uint64_t used = limits_usage(a->state, who.user).bytes;
         stored = used > stored ? used : stored;
@@ -418,7 +421,8 @@ void serve_txn(void *arg, struct rpc_call *call, struct slice message)
     if (e != ETCD_OK) {
         rpc_fail_etcd(call, e, NULL);
     } else if (!work_is_within_limit(state_kv(a->state), r)) {
-        /* Authorize first, because this error reveals something about the number of keys. */
+        /* Check the caller's permission before sending the "too many keys" error, because that
+         * error reveals something about the number of stored keys. */
         if (access_allows_txn(a, call, r))
             rpc_fail_etcd(call, ETCD_REQUEST_TOO_MANY_REQUESTS,
                           "the transaction would scan too many keys because its ranges overlap; "

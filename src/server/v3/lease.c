@@ -145,8 +145,9 @@ static struct pb_lease_status *list_by_end(const struct leases *all, struct slic
     return out;
 }
 
-/* With `tenants`, a user other than root is shown only its own leases. Otherwise, as in etcd, the
- * caller must be allowed to read the keys of all leases. */
+/* Decide whose leases the caller may list. If the `tenants` setting (db/state/limits.h) is on, a
+ * user other than root sees only its own leases, and *owner is set to that user. In all other
+ * cases, as in etcd, the caller needs read permission for the keys of all leases. */
 static enum etcd_error choose_owner(struct api *a, struct rpc_call *call, struct slice *owner)
 {
     const struct leases *all = state_leases(a->state);
@@ -213,10 +214,11 @@ static void fail(struct keepalive_stream *k, enum etcd_error e, const char *expl
     rpc_fail_etcd(call, e, explain);
 }
 
-/* Handle a renewal that the leader refused. In two cases, this member does a linearizable read and
- * then authorizes the renewal itself. Either the leader is not able to authorize renewals, or the
- * leader rejects a token that is valid here. Below feature level 4, a token that is in use on this
- * member can expire on the leader. */
+/* Handle a lease renewal that the leader refused. In two cases, this member does a linearizable
+ * read and then authorizes the renewal itself:
+ * - The leader is not able to authorize renewals.
+ * - The leader rejects an auth token that is valid on this member. Below feature level 4, a token
+ *   can expire on the leader while it is in use here. */
 static void denied(struct keepalive_stream *k, enum etcd_error e)
 {
     struct api *a = k->api;
@@ -230,8 +232,9 @@ static void denied(struct keepalive_stream *k, enum etcd_error e)
     }
     struct lease *l = leases_find(state_leases(a->state), k->id);
     bool logged = e == ETCD_PERMISSION_DENIED && access_to_lease(a, call, AUTH_WRITE, l) == e;
-    /* The leader denied the renewal, but this member's older state allows it. Log the denial
-     * without a specific reason. */
+    /* access_to_lease logs a denial only if this member also denies the renewal. This member's
+     * permissions may be out of date and still allow it. In that case, log the leader's denial
+     * here, without a specific reason. */
     if (e == ETCD_PERMISSION_DENIED && !logged)
         access_log_denial(a, call, &(struct auth_denial){.need = AUTH_LOGIN, .user = who.user});
     forget(k);

@@ -31,8 +31,8 @@ static void describe_switch(const struct switch_status *status, struct pb_level_
     out->switching = true;
     out->blocker = slice_str(status->blocker);
     out->suspension = slice_str(status->suspension);
-    /* List no members as waiting: the feature level rises automatically when moat takes over from
-     * etcd. */
+    /* Leave the list of members that the next feature level waits for empty. The level rises
+     * automatically when moat takes over from etcd. */
     out->waiting_n = 0;
     for (size_t i = 0; i < out->members_n; i++) {
         struct pb_level_member *m = &out->members[i];

@@ -40,7 +40,8 @@ static void stop_listening(struct lock_waiter *c)
     listener_end(&c->own);
 }
 
-/* Delete the waiter's key, unless it has been deleted and created again since. */
+/* Delete the waiter's key, but only if it still has the same create revision. A key that was
+ * deleted and created again is left alone. */
 void lock_waiter_withdraw(struct lock_waiter *c)
 {
     if (c->revision == 0)
@@ -224,7 +225,9 @@ static void joined(struct lock_waiter *c, struct slice message)
 
 static void join(struct lock_waiter *c)
 {
-    bool negative = c->lease < 0; /* Go prints a negative ID as "-" and its magnitude */
+    /* The key ends with the lease ID in hex. Write a negative ID as Go does: "-" and the absolute
+     * value. */
+    bool negative = c->lease < 0;
     uint64_t id = negative ? -(uint64_t)c->lease : (uint64_t)c->lease;
     buf_append_slice(&c->key, buf_slice(&c->prefix));
     buf_printf(&c->key, "%s%llx", negative ? "-" : "", (unsigned long long)id);

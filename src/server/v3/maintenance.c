@@ -303,8 +303,8 @@ static void downgrade_now(struct api *a, struct rpc_call *call, void *request)
     if (r->action == PB_DOWNGRADE_ACTION_CANCEL) {
         if (in_progress)
             propose_downgrade(a, call, (struct slice){0});
-        /* Like etcd, report success if there is nothing to cancel. */
         else
+            /* Like etcd, report success if there is nothing to cancel. */
             reply_downgrade(a, call);
         return;
     }

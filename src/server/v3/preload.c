@@ -100,8 +100,8 @@ void preload_check_txn(struct kv *kv, struct kv_load *load, const struct pb_txn_
 {
     for (size_t i = 0; i < r->compare_n; i++) {
         const struct pb_compare *c = &r->compare[i];
-        /* Only value and lease comparisons read the stored value. The index has the revisions and
-         * the version. */
+        /* Only comparisons of the value or the lease need the stored value. Comparisons of a
+         * revision or the version use the key index. */
         if (c->target == PB_COMPARE_TARGET_VALUE || c->target == PB_COMPARE_TARGET_LEASE)
             check_keys(kv, load, c->key, c->range_end);
     }

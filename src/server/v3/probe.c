@@ -47,8 +47,8 @@ static void on_limit(struct timer *t)
 }
 
 /* Answer all waiting health checks with the result of their shared linearizable read. If the read
- * timed out, keep them waiting, because they may have arrived long after it began. probes_turn then
- * starts a new read. */
+ * timed out, do not answer, because some checks may have arrived only just before the timeout.
+ * probes_turn then starts a new read for them. */
 static void on_read(struct member_read *read, enum rc rc)
 {
     struct api *a = CONTAINER_OF(read, struct api, probes.read);

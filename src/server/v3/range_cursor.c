@@ -100,9 +100,9 @@ static void spool_piece(struct range_cursor *a)
         (void)!spool_add(a->spool, &piece);
 }
 
-/* Find a cursor that delays a compaction, because it reads at a compacted revision. The rest of its
- * range will be copied to a buffer. Skip cursors younger than POLL_NS, which may still finish
- * without one. */
+/* Find a cursor that delays a compaction because it still reads a compacted revision. The caller
+ * copies the rest of that cursor's range to a buffer (the spool). Skip cursors younger than
+ * POLL_NS, because they may finish soon without a buffer. */
 static struct range_cursor *next_to_spool(const struct range_cursors *all, uint64_t now)
 {
     list_each (item, &all->pinned) {

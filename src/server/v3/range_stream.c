@@ -110,7 +110,9 @@ static struct range_stream *stream_of(struct range_cursor *a)
 
 static enum rc read_pairs(struct range_cursor *a, struct buf *out, size_t max)
 {
-    (void)max; /* keep the same message size when the range is buffered for a slow client */
+    /* Ignore `max`, so that messages have the same size even when they are buffered for a slow
+     * client. */
+    (void)max;
     return kv_range_read_pairs(&stream_of(a)->range, out, API_RANGE_PART_BYTES);
 }
 
@@ -221,9 +223,9 @@ void serve_range_stream(void *arg, struct rpc_call *call, struct slice message)
     list_init(&s->postponed.link);
     call->user = s;
     list_add_tail(&a->range_streams, &s->link);
+    /* Both open_range and member_read may free s. */
     if (r.serializable)
         open_range(s);
-    /* Both open_range and member_read may free s. */
     else
         member_read(a->member, &s->waiting);
 }

@@ -55,10 +55,11 @@ static bool is_local_read(const struct rpc_call *call, struct slice message)
     return call->method->spec->local;
 }
 
-/* Report whether the call is served even though the member is not ready. Operators need Status to
- * follow a restarted member's progress, to inspect a new cluster without a leader, and to learn why
- * a data conflict keeps the member from serving. Diagnose explains why the members of a new cluster
- * cannot connect. */
+/* Report whether the call is served even though the member is not ready.
+ *
+ * Status is served so that operators can follow a restarted member's progress, inspect a new
+ * cluster that has no leader, or see a data conflict that keeps the member from serving. Diagnose
+ * is served because it explains why the members of a new cluster cannot connect. */
 static bool is_exempt(const struct api *a, const struct rpc_call *call)
 {
     /* While the cluster is switching from etcd to moat, Status must not report a lower revision
@@ -69,9 +70,8 @@ static bool is_exempt(const struct api *a, const struct rpc_call *call)
         return member_has_joined(a->member) || readiness_is_founding(a) ||
                *member_conflict(a->member);
     if (call_is_method(call, METHOD_DEFRAGMENT) || call_is_method(call, METHOD_MOVE_LEADER))
-        return member_is_stalled(a->member) &&
-               /* these calls may help a member whose disk is stalled */
-               !*member_conflict(a->member);
+        /* Defragment and MoveLeader may help a member whose disk is stalled. */
+        return member_is_stalled(a->member) && !*member_conflict(a->member);
     if (call_is_method(call, METHOD_LEASE_KEEP_ALIVE))
         return member_forwards_renewals(a->member);
     /* LevelGet reports the progress of a switch from etcd to moat. */
@@ -130,8 +130,8 @@ static void retry_later(struct api *a)
  * reconnect immediately. */
 static bool awaits_election(const struct api *a, const struct rpc_call *call, uint64_t waited_ns)
 {
-    /* The leader may have been lost in this event loop iteration. api_led has then not set
-     * election_until_ns yet. */
+    /* The observer callback api_led sets election_until_ns when the leader is lost. If the leader
+     * was lost in this event loop iteration, that callback has not run yet. */
     bool just_lost = a->readiness.has_leader && waited_ns == 0;
     return call->needs_leader && consensus_leader(a->consensus) == 0 &&
            (just_lost || env_now_ns(a->opt.env) < a->readiness.election_until_ns);
@@ -171,9 +171,10 @@ bool readiness_admit(struct api *a, struct rpc_call *call, struct slice message)
         return true;
     if (a->readiness.stopping)
         rpc_fail_etcd(call, ETCD_STOPPED, NULL);
-    /* Put the reason in the error text itself. moat normally sends it in a gRPC trailer, which
-     * etcd's clients do not show. */
     else if (readiness_is_suspended(a))
+        /* A member that is suspended during a switch from etcd puts the reason in the error text.
+         * moat normally sends reasons in a gRPC trailer, but etcd's clients do not show
+         * trailers. */
         rpc_fail(call, GRPC_UNAVAILABLE, member_conflict(a->member), NULL);
     else if (readiness_disconnects(a))
         rpc_fail_or_reset(call, ETCD_NO_CONNECTION, readiness_explain(a));
@@ -237,8 +238,8 @@ void readiness_turn(struct api *a)
     a->readiness.all = member_service(a->member) == MEMBER_SERVES_ALL;
     if (a->readiness.all && !before)
         retry_all(a);
-    /* End the streams if the member is suspended during a switch from etcd, or if its disk is
-     * stalled. Otherwise its watches would silently miss all events. */
+    /* End the clients' streams if the member is suspended during a switch from etcd, or if its disk
+     * is stalled. Watches that stayed open would silently miss all events. */
     if (before && (readiness_is_suspended(a) || member_is_stalled(a->member)))
         rpc_end_streams(a->rpc, ETCD_STOPPED,
                         member_forwards_renewals(a->member) ? &lease_keep_alive : NULL);

@@ -74,7 +74,7 @@ void api_refuse_reply(struct api *a, struct rpc_call *call, struct state_reply *
         rpc_fail_etcd(call, reply->error, api_explain_space(a, call));
     else if (reply->error != ETCD_OK)
         access_deny(a, call, reply->error, &reply->denial);
-    else /* same text as for ranges over 4 GiB (rpc_reply_source) */
+    else /* response too large; rpc_reply_source uses this text for ranges over 4 GiB */
         rpc_fail(call, GRPC_RESOURCE_EXHAUSTED, "etcdserver: response is too large",
                  "the request's writes were applied, but its response is too large; request less "
                  "data at once");

@@ -30,10 +30,11 @@ struct view_call {
     struct list link; /* in api.views */
     struct api *api;
     struct rpc_call *call; /* NULL if the client has disconnected */
-    uint64_t index;        /* the log entry that must be in the database first */
+    uint64_t index; /* The call waits until the database contains the log entry with this index. */
     uint64_t begun_ns;
     enum view_kind kind;
-    uint8_t known[DIGEST_SHA256_LEN]; /* VIEW_META: the digest that the client has, or zeros */
+    /* For Backup.Meta: the digest of the data that the client already has, or all zeros. */
+    uint8_t known[DIGEST_SHA256_LEN];
     bool begun;
     bool busy; /* a worker job is running */
     enum rc rc;
@@ -168,8 +169,8 @@ static uint64_t bytes_used(const struct api *a)
     return stats.used_bytes;
 }
 
-/* Return the name of the exceeded limit if the database has grown too much to delay a compaction
- * any longer. Otherwise return NULL. */
+/* Check whether the database has grown so much that this snapshot may no longer delay a compaction.
+ * Return the name of the exceeded limit, or NULL if no limit is exceeded. */
 static const char *outgrown(const struct view_call *v)
 {
     if (bytes_used(v->api) > v->used_at_begin + v->api->view_growth_max)
@@ -330,10 +331,12 @@ void api_begin_views(struct api *a)
         begin_if_stored(CONTAINER_OF(item, struct view_call, link));
 }
 
-/* Keep compactions from deleting old revisions (the "sweep") while this snapshot is read. If a
- * sweep is already waiting and the database has grown too much, let the sweep run first. When
- * snapshots overlap, measure the growth from the start of the earliest one. Otherwise a series of
- * snapshots could block a sweep forever. */
+/* Keep compactions from deleting old revisions while this snapshot is read. That deletion is called
+ * the sweep. If a sweep is already waiting and the database has grown too much, let the sweep run
+ * first.
+ *
+ * When snapshots overlap, measure the growth from the start of the earliest one, so that a series
+ * of snapshots cannot block a sweep forever. */
 static void hold_sweep_if_allowed(struct view_call *v)
 {
     struct kv *kv = state_kv(v->api->state);

@@ -136,7 +136,8 @@ static void read_piece(struct job *job)
         s->rc = RC_CORRUPT;
 }
 
-/* Closing the file frees its blocks, which takes a while for a large one. */
+/* Close the temporary file on a worker thread. Closing frees the file's disk blocks, which is slow
+ * for a large file. */
 static void close_file(struct job *job)
 {
     file_close(CONTAINER_OF(job, struct spool, job)->file);
@@ -251,8 +252,9 @@ static struct spool *fullest(struct spool *most)
     return most;
 }
 
-/* Queue the piece for writing to the temporary file. If there is no room, spools are dropped, the
- * largest first. Return false if `s` itself was dropped. */
+/* Queue the piece for writing to the temporary file. While the files of all spools together exceed
+ * their limit, drop the largest spool. If no file can be written, drop `s`. Return false if `s` was
+ * dropped. */
 static bool file_piece(struct spool *s, struct piece *p)
 {
     struct spools *all = s->all;

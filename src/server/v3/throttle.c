@@ -10,8 +10,8 @@
 #define DELAY_NS     ((uint64_t)THROTTLE_DELAY_MS * NS_PER_MS)
 #define EXPIRY_NS    (NS_PER_S / THROTTLE_EXPIRIES_PER_S)
 #define PAUSE_NS_MAX ((uint64_t)THROTTLE_PAUSE_MS_MAX * NS_PER_MS)
-/* Maximum delay that a large response adds to the user's next read. It is below DELAY_NS, so that
- * the read is not refused. */
+/* Maximum delay that a large response adds to the user's next read. It is less than DELAY_NS, the
+ * time after which a waiting request is refused. */
 #define RESPONSE_DELAY_NS (DELAY_NS / 10 * 9)
 #define AUTH_SERVICE      "/etcdserverpb.Auth/"
 #define PASSED            LANE_COUNT
@@ -19,7 +19,7 @@
 enum ticket_state {
     TICKET_WAITING,
     TICKET_PREPAID, /* a large request has paid its estimated cost, and its body is arriving */
-    TICKET_REFUSED, /* refused watch creation, reported by throttle_watch_begin */
+    TICKET_REFUSED, /* a watch was refused; throttle_watch_begin reports that later */
 };
 
 /* Throttling state of a request (rpc_gated.ticket). There is no ticket if the request's exact cost
@@ -171,8 +171,8 @@ static bool join(struct user_load *u, const struct rpc_call *call, bool exempt)
     }
     if (!counts)
         user_conn_add(c, u);
-    /* A connection that renews leases is never paused. Mark it as such at LeaseGrant already, so
-     * that the first renewal is not delayed. */
+    /* The throttle never stops reading from a connection that renews leases. Set `renews` as early
+     * as LeaseGrant, so that the first renewal is not delayed. */
     c->renews = c->renews || call_is_method(call, METHOD_LEASE_GRANT);
     return true;
 }
@@ -309,7 +309,7 @@ static bool expires(struct user_load *u, const struct ticket *k, uint64_t now)
     struct user_queues *q = &u->queues;
     if (now - k->since_ns < DELAY_NS || now < q->next_expiry_ns)
         return false;
-    /* Timers can be a millisecond late, so allow catching up on that much time. */
+    /* Rate-limit timeouts to one per EXPIRY_NS, allowing for a timer that fires 1 ms late. */
     q->next_expiry_ns = max_u64(q->next_expiry_ns, now - NS_PER_MS) + EXPIRY_NS;
     return true;
 }
@@ -384,9 +384,9 @@ static bool has_room(const struct user_load *u, size_t bytes, size_t factor)
             q->bytes + bytes <= factor * THROTTLE_WAITING_BYTES_MAX);
 }
 
-/* Stop reading from a connection whose request was refused without waiting. Each such refusal
- * lengthens the user's pause by a millisecond. The pause is randomized, so that the user's
- * connections do not all resume at once. */
+/* Stop reading from a connection for a while, after one of its requests was refused immediately.
+ * Each such refusal makes the user's pause a millisecond longer. The pause is randomized, so that
+ * the user's connections do not all resume at once. */
 static void pause_connection(struct user_load *u, struct http_conn *conn, uint64_t now)
 {
     uint64_t *until = &u->queues.paused_until_ns;
@@ -436,7 +436,7 @@ static bool settle(struct ticket *k, const struct request_cost *cost, size_t byt
         k->estimated = false;
         return true;
     }
-    /* A transaction's estimate had no reads, so check its actual reads against the limit now. */
+    /* A transaction's estimate includes no reads, so check its real reads (`owed`) separately. */
     struct request_cost paid = *cost;
     struct request_cost owed = {0};
     if (k->cost.amount[RATE_READS] == 0) {
@@ -503,7 +503,7 @@ static void closed(struct rpc_gate *gate, struct rpc_call *call)
     struct user_load *u = call->gated.owner;
     const struct ticket *k = call->gated.ticket;
     (void)gate;
-    if (k && k->state == TICKET_WAITING) /* the next request in the lane may cost less */
+    if (k && k->state == TICKET_WAITING) /* the next queued request may now be allowed */
         wake_by(u, env_now_ns(u->all->env) + NS_PER_MS);
     drop_ticket(call);
     if (call->gated.sent >= THROTTLE_READ_BYTES)
@@ -529,9 +529,9 @@ static void read_settings(struct throttle *t)
     t->counting = auth_is_enabled(state_auth(s));
     t->by_user = t->counting && sets_limits(limits_document(s));
     t->gate.wants_sizes = t->by_user;
-    /* If `tenants` is set, allow closing connections when memory runs short. Per-user memory limits
-     * are not enough, because they do not cover incomplete requests, anonymous calls, or calls that
-     * are exempt from limits. */
+    /* If the `tenants` setting (db/state/limits.h) is on, the server may close connections when
+     * memory runs short. Per-user memory limits are not enough, because they do not cover
+     * incomplete requests, anonymous calls, or calls that are exempt from limits. */
     if (t->api->opt.budget)
         t->api->opt.budget->evicts = limits_has_tenants(s);
 }

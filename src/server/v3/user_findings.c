@@ -42,8 +42,9 @@ static bool is_still_refused(struct api *a, const struct user_load *u, uint64_t 
     const struct user_limits limits = limits_of(a->state, u->name);
     if (!limits.enforce || limits.max[r->kind] != r->limit)
         return false;
-    /* Do not measure the usage while the keys of a large, ended lease are still being deleted in
-     * the background. That would block the event loop. */
+    /* The request would still be refused if the user's usage has not decreased. Assume so without
+     * measuring while the keys of a large expired or revoked lease are being deleted in the
+     * background. Measuring would then block the event loop. */
     return kv_is_deferring(state_kv(a->state)) || user_load_stored(u, r->kind) >= r->stored;
 }
 

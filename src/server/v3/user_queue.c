@@ -16,8 +16,8 @@ void user_queue_init(struct user_queue *t)
     t->served = 0;
 }
 
-/* A user with no other queued item is treated as just served, so that it does not overtake the
- * users who are already waiting. */
+/* Add an item to the queue. A user that has no other item in the queue counts as the most recently
+ * served user, so it does not overtake the users who are already waiting. */
 void user_queue_add(struct user_queue *t, struct user_queue_item *item, struct slice user,
                     uint64_t origin)
 {

@@ -97,10 +97,11 @@ bool user_share_admit(struct api *a, struct rpc_call *call, struct slice message
 
 /* ---- Visited keys ---- */
 
-/* Charge the keys that a request visits to the user's token bucket for reads, which delays later
- * reads. Writes and locks can also visit many keys, but never wait for that bucket. So the visits
- * are also charged to a second bucket, u->visits, and the request is refused if that one is
- * exhausted. */
+/* Charge the user for the number of keys that a request scans (`visits`). Two token buckets are
+ * charged:
+ * - The bucket for reads, which delays the user's later reads.
+ * - u->visits. If this bucket is exhausted, the request is refused. It is needed because writes and
+ *   locks can also scan many keys, but never wait for the bucket for reads. */
 bool user_share_admit_visits(struct rpc_call *call, uint64_t visits)
 {
     struct user_load *u = call->gated.owner;
@@ -172,8 +173,9 @@ bool user_share_admit_op(struct api *a, struct rpc_call *call, struct pb_request
         return true;
     const struct user_load *u = sharer_of(a, call);
     const struct work_cost cost = cost_of(a, call, op);
-    /* This limit depends only on the request's own largest range. The limit in work_is_within_limit
-     * is not enough, because it grows with the keys of all users. */
+    /* Limit the number of keys that the request scans, relative to the size of its largest range.
+     * The similar check in work_is_within_limit is not enough, because its limit grows with the
+     * number of keys of all users. */
     if (u && u->limits.enforce && cost.visits > WORK_VISITS_MIN + cost.widest * WORK_VISITS_PER_KEY)
         return refuse(call, "the transaction would read too many keys or values; split it");
     if ((cost.response > 0 && !user_share_admit_bytes(a, call, cost.response)) ||

@@ -76,8 +76,9 @@ bool api_lacks_quorum(struct api *a)
     return majority.voters - find_missing(a, false) < majority.needed;
 }
 
-/* Equivalent of etcd's monitorLeader. A normal election finishes before this timer fires, so
- * clients see no error for it. */
+/* Timer callback: the member has had no leader for too long, so fail the calls that require a
+ * leader, like etcd's monitorLeader. A normal election finishes before this timer fires and causes
+ * no client errors. */
 void api_leaderless(struct timer *t)
 {
     struct api *a = CONTAINER_OF(t, struct api, leaderless);

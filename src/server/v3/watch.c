@@ -26,7 +26,8 @@ struct watch {
     int64_t sent;    /* all events up to this revision have been sent */
     bool scan_paid;
     struct user_share_charge charged;
-    uint64_t authorized; /* limits_generation() at the last permission check */
+    /* limits_generation() at the last permission check. It changes when users or roles change. */
+    uint64_t authorized;
     bool denied; /* its user has lost the permission, and the watch is about to be canceled */
     bool progress_notify;
     bool told; /* events were sent since the last progress interval */
@@ -44,10 +45,10 @@ struct watch_stream {
     const struct watch *behind; /* a watch that was last found lagging, or NULL */
     struct timer progress;
     struct timer
-        /* Restarts paused watches, or cancels denied ones, if no `drained` callback is going to do
-         * so. */
+        /* Resumes paused watches and cancels denied ones, in cases where the stream's `drained`
+         * callback will not run to do that. */
         retry;
-    bool stopped; /* some watches are stopped and must be restarted */
+    bool stopped; /* some watches are paused or denied, so resume_watches has work to do */
     uint64_t interval_ns;
     struct buf user; /* the user who opened the stream; the token may have expired since */
     bool on_learner; /* the member was a learner when a watch was created */
@@ -71,9 +72,9 @@ static void respond(struct watch_stream *s, struct pb_watch_response *msg)
     respond_with(s, api_header(s->api), msg);
 }
 
-/* Answer a failed create request with both `created` and `canceled` set. If `tenants` is set and
- * the caller is not authenticated, send an empty header. Anyone can open a watch stream, and must
- * not learn the revision or the cluster's IDs that way. */
+/* Answer a failed create request with both `created` and `canceled` set. If the `tenants` setting
+ * (db/state/limits.h) is on, an unauthenticated caller gets an empty header. Anyone can open a
+ * watch stream, and the header would reveal the revision and the cluster's IDs. */
 static void send_refusal(struct watch_stream *s, const char *reason)
 {
     bool stranger = limits_has_tenants(s->api->state) &&
@@ -115,7 +116,7 @@ static struct slice next_event(struct slice *events)
     uint64_t n = 0;
     bool fine = scan_varint(&rest, &n); /* skip the tag; the length follows */
     fine = fine && scan_varint(&rest, &n) && n <= rest.n;
-    must(fine); /* this server encoded the events */
+    must(fine); /* cannot fail: this server encoded the events itself */
     size_t len = events->n - rest.n + (size_t)n;
     struct slice event = {events->p, len};
     *events = slice_skip(*events, len);
@@ -171,7 +172,8 @@ static bool is_authorized(struct watch *w)
     w->denied = (s->on_learner && s->user.n == 0 && access_has_users(s->api)) ||
                 !access_still_allows(s->api, buf_slice(&s->user), AUTH_READ, keys->from,
                                      keys->open_end ? SLICE_LIT("\0") : keys->to);
-    if (w->denied) { /* revoke later: a watcher cannot be closed from its own callback */
+    /* Cancel the watch from a timer, because a watcher cannot be closed from its own callback. */
+    if (w->denied) {
         s->stopped = true;
         env_after(s->api->opt.env, &s->retry, 0);
     }

@@ -96,8 +96,8 @@ static void write_late(struct member_proposal *p, enum member_why why)
     rpc_fail_early(w->call, ETCD_TIMEOUT, api_explain_late(w->api, why));
 }
 
-/* Reconstruct which limit was exceeded. When the leader refuses to propose a request, it reports
- * only the kind of limit. */
+/* Build the details of an exceeded user limit: the user and the limit's value. When the leader
+ * refuses to propose a request, it reports only the kind of limit. */
 static struct limit_excess excess_of(const struct write *w, enum member_why why)
 {
     struct auth_who who;
@@ -117,7 +117,8 @@ static void refuse_excess(const struct write *w, const struct limit_excess *e)
     AUTO(buf_fini) struct buf text = {0};
     struct user_usage used = limits_usage(w->api->state, e->user);
     bool leases = e->kind == PB_LIMIT_KIND_LEASES;
-    const char *unit = limit_kind_name(e->kind); /* a plural that ends in "s" */
+    /* Always a plural. Its final "s" is cut off below if the limit is 1. */
+    const char *unit = limit_kind_name(e->kind);
     buf_append_str(&text, "user ");
     access_append_quoted(&text, e->user);
     buf_printf(&text,
@@ -199,8 +200,8 @@ static void propose(struct write *w, const struct auth_who *who, uint32_t field,
                     struct slice request, size_t new_bytes, uint64_t deletes)
 {
     struct auth_who caller = {0};
-    /* Do not identify the caller of a login: a login changes no data, and a token sent with it must
-     * not be renewed. */
+    /* Look up the caller, to name it as the request's author. Skip this for Authenticate: it
+     * changes no data, and the lookup must not renew an auth token that was sent with it. */
     bool names_caller = !who && field != RAFT_REQUEST_AUTHENTICATE &&
                         access_caller(w->api, w->call, &caller) == ETCD_OK;
     const struct member_request r = {.field = field,
@@ -229,11 +230,13 @@ static bool fits_with_name(struct api *a, const struct rpc_call *call, uint32_t 
     return size_is_allowed(a->member, &who, field, request);
 }
 
-/* Exempt a client that authenticates only by certificate from the auth revision check. Normally a
- * write fails if any user or role changes before it is applied, and the client logs in again. This
- * client has no login to repeat, and users change often, because every invitation creates one. Its
- * write is still checked against the permissions in force when it is applied. The exemption applies
- * only with --grpc-gateway-cert-auth; otherwise moat behaves like etcd. */
+/* Exempt a client that authenticates only by certificate from the auth revision check. This applies
+ * only with --grpc-gateway-cert-auth; without that flag, moat behaves like etcd.
+ *
+ * The check fails a write if any user or role changes before the write is applied. A normal client
+ * then logs in again, but a certificate client has no login to repeat. Users also change often,
+ * because every invitation creates one. An exempt write is still checked against the permissions in
+ * force when it is applied. */
 static void exempt_certificate(const struct api *a, const struct rpc_call *call,
                                struct auth_who *who)
 {

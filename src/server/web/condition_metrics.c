@@ -92,7 +92,8 @@ void condition_metrics(const struct api *a, struct buf *out)
     const struct members *ms = state_members(a->state);
     struct member_reports all = {.v = mem_zalloc((ms->n + 1) * sizeof(*all.v))};
     struct samples s = {0};
-    /* Run at least once: in a single-member cluster, the stored member list may be empty. */
+    /* In a single-member cluster, the stored member list may be empty. The loop then runs once, for
+     * this member. */
     for (size_t i = 0; i == 0 || i < ms->n; i++) {
         struct member_report *r = &all.v[all.n];
         r->id = ms->n > 0 ? ms->v[i]->m.id : a->opt.self.id;

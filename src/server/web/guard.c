@@ -46,6 +46,6 @@ void serve_to_users(struct web *w, struct rpc_http_request *req,
     struct v2_call *call = v2_call_new(w->v2, req);
     struct guarded *g = arena_alloc(&call->arena, sizeof(*g));
     *g = (struct guarded){w, serve};
-    call->earlier = g; /* not call->user, which v2_login overwrites */
+    call->earlier = g; /* Keep g in call->earlier, because v2_login overwrites call->user. */
     v2_login(call, true, logged_in);
 }

@@ -65,7 +65,8 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     else if (read != ETCD_OK)
         buf_printf(&reason, "RANGE ERROR:%s", etcd_error_text(read));
     bool healthy = reason.n == 0;
-    /* Report a data conflict even if this member is healthy because a quorum shares its history. */
+    /* Add any conflict between the members' data to the reason. Do so even if this member stays
+     * healthy, which it does if a quorum has the same history as this member. */
     if (*member_warning(a->member))
         buf_printf(&reason, "%s%s", healthy ? "" : ": ", member_warning(a->member));
     out.status = healthy ? 200 : 503;
@@ -79,7 +80,8 @@ static void answer_health(void *arg, struct rpc_http_request *req, enum etcd_err
     rpc_http_answer(req, &out);
 }
 
-/* serializable=true is for liveness probes, so it passes while the member catches up. */
+/* Serve /health. With ?serializable=true, which is meant for liveness probes, the check passes even
+ * while the member is catching up. */
 void serve_health(void *arg, struct rpc_http_request *req)
 {
     struct web *w = arg;

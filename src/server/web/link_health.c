@@ -52,8 +52,8 @@ struct link_health link_health_of(const struct member_reports *all, uint64_t a, 
         return (struct link_health){"one_way", h.to, h.from};
     forth = forth ? forth : back;
     back = back ? back : forth;
-    /* Leave the state unknown if the two members' reports disagree or are missing. One of them may
-     * be outdated. */
+    /* Leave the link's state unknown if neither member has reported on it. Also do so if the two
+     * reports disagree, because one of them may be outdated. */
     if (!forth || forth->state != back->state || forth->state == LINK_ONE_WAY)
         return h;
     if (forth->state == LINK_DOWN) {

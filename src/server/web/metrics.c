@@ -43,7 +43,8 @@ static void set_watches(const struct api *a, struct metrics *m)
     watch_stats(state_kv(a->state), &stats);
     m->watchers = stats.watchers;
     m->slow_watchers = stats.slow;
-    m->events = stats.events; /* counts batches, which mostly hold one event */
+    /* This counts batches of events, not single events. Most batches hold one event. */
+    m->events = stats.events;
     m->watch_streams = rpc_server_calls_of(a->rpc, SLICE_LIT("/etcdserverpb.Watch/Watch"));
 }
 
@@ -109,7 +110,8 @@ static void write_known_peers(const struct api *a, struct buf *out)
     static const char name[] = "etcd_network_known_peers";
     const struct members *ms = state_members(a->state);
     metric_family(out, name, METRIC_GAUGE, "The current number of known peers.");
-    /* Run at least once: in a single-member cluster, the stored member list may be empty. */
+    /* In a single-member cluster, the stored member list may be empty. The loop then runs once, for
+     * this member. */
     for (size_t i = 0; i == 0 || i < ms->n; i++) {
         char labels[64];
         snprintf(labels, sizeof(labels), "Local=\"%llx\",Remote=\"%llx\"",

@@ -39,10 +39,10 @@ static void serve_version(void *arg, struct rpc_http_request *req)
     rpc_http_answer(req, &out);
 }
 
-/* Report whether this member's copy of the member list may be served. It may not if the copy is
- * older than this member's own addition, because that would mislead a joining server. In a new
- * cluster, a member lists only itself until a leader is elected. With ?complete, that partial list
- * is not served either. */
+/* Report whether this member may serve its copy of the member list. It must not in two cases:
+ * - The copy dates from before this member was added. It would mislead a joining server.
+ * - The query is ?complete, and the cluster is new and has not elected a leader. Until then, each
+ *   member lists only itself. */
 static bool knows_members(const struct api *a, struct slice query)
 {
     if (slice_eq(query, SLICE_LIT("complete")) && state_members(a->state)->n == 0 &&
