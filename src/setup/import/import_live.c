@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #define TICK_NS      UINT64_C(1000000000)
-#define REPORT_TICKS 10 /* ticks between progress lines if stderr is not a terminal */
+#define REPORT_TICKS 10 /* seconds between progress lines if stderr is not a terminal */
 #define LEASES_MAX   1000000u
 
 struct live {

@@ -36,8 +36,9 @@ struct copying {
     struct side to;
     struct conf *conf;
     struct temp_server server;
-    size_t expired;       /* number of keys that expired before they were written */
-    uint64_t progress_ns; /* next progress update; BLOCKING_FOREVER without a terminal */
+    size_t expired; /* number of keys that expired before they were written */
+    /* Time of the next progress update, or BLOCKING_FOREVER if there is no terminal. */
+    uint64_t progress_ns;
     struct err *err;
 };
 
