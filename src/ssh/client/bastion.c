@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-/* ---- Dials that need no session ---- */
+/* ---- Connections that need no SSH session ---- */
 
 static struct layer *on_started(void *arg, struct io_conn *c)
 {
@@ -213,7 +213,8 @@ static enum rc check_keys(struct bastion *b, struct sshconf_host *host, struct e
         bastion_settings_unattend(host);
     struct keyring_offer *offer =
         keyring_offer_new(b->keyring, &(struct keyring_options){.host = host});
-    /* Ask for the passphrase now. During a login, the prompt would use up an RPC's deadline. */
+    /* Ask for the key's passphrase now. If the prompt appeared during a login, the user's typing
+     * time would count against an RPC's deadline. */
     if (b->per_host && !b->unattended)
         keyring_offer_unlock_first(offer);
     if (keyring_offer_key(offer, 0).n == 0)
@@ -244,7 +245,9 @@ static enum rc prepare_one_host(struct bastion *b, struct err *err)
     enum rc rc = check_keys(b, h->settings.host, err);
     if (rc != RC_OK || b->unattended)
         return rc;
-    bastion_host_log_in(h); /* now, so that a passphrase prompt does not use up an RPC deadline */
+    /* Log in now, before any RPC starts, so that a passphrase prompt does not count against an
+     * RPC's deadline. */
+    bastion_host_log_in(h);
     while (h->link && !link_session(h->link))
         (void)io_loop_wait(b->loop, TIMERS_NEVER, -1);
     return h->link ? RC_OK : err_set(err, h->failure.rc, "%s", h->failure.text);

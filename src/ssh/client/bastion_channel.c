@@ -72,8 +72,8 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
     if (d->opt.stall_ms != IO_STALL_NEVER)
         ssh_channel_limit_drain(c, d->opt.stall_ms ? d->opt.stall_ms : IO_WRITE_STALL_MS_MAX);
     if (has_two_targets(d)) {
-        /* Do not show `note` (about a substituted loopback name), because moat, not the user, chose
-         * to connect to localhost. */
+        /* `note` would tell the user that another name for loopback was used. Do not show it here,
+         * because moat chose the loopback target, not the user. */
         remember_target(d, d->target);
     } else if (note && !b->noted) {
         AUTO(mem_free_at) char *line = mem_printf("note: %s", note);
@@ -85,9 +85,9 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
 
 static void open_target(struct bastion_dial *d);
 
-/* Fail a connection after sshd refused both loopback and the dialed address. If only one of the two
- * was prohibited, report the error of the other. sshd's rules are then probably right, and the
- * usual cause is that no server is running on that port. */
+/* Fail a connection after sshd refused both targets: loopback and the dialed address. If sshd
+ * prohibited one target and could not connect to the other, report the failure to connect. sshd's
+ * rules are then probably right, and the usual cause is that no server is running on that port. */
 static void fail_both(struct bastion_dial *d, enum rc rc, const char *why)
 {
     char addr[ADDRESS_TEXT_MAX];

@@ -1,5 +1,6 @@
-/* Maintains the session to one SSH host. The session is opened when a dial needs it, and again
- * after it is lost. Hosts are independent, so a slow host never delays another. */
+/* Maintains the session to one SSH host. The session is opened when an outgoing connection (a
+ * "dial") needs it, and again after it is lost. Hosts are independent, so a slow host never delays
+ * another. */
 #include "core/base/compare.h"
 #include "core/base/ip.h"
 #include "core/base/mem.h"
@@ -35,7 +36,8 @@ enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines)
     return err_set(err, rc, "%.*s", (int)text.n, (const char *)text.p);
 }
 
-/* Open channels for the dials that are waiting, or fail them if there is no session. */
+/* Open an SSH channel for each outgoing connection that waits for this host. If there is no
+ * session, fail those connections. */
 static void release(struct bastion_host *h)
 {
     struct list all;
@@ -62,9 +64,11 @@ static bool is_quiet(const struct bastion_host *h)
     return b->per_host && (b->unattended || b->has_list) && !b->env->log;
 }
 
-/* Log a failure, rate-limited. A command-line tool has no log and already prints the failed
- * connection's error. In that case print only host key failures, once, because their text is too
- * long to fit in that error. */
+/* Log an SSH failure, with a rate limit.
+ *
+ * A command-line tool has no log, and it prints each failed connection's error itself. For such a
+ * tool, print only host key failures, and only once. Their text is too long to fit in the
+ * connection's error. */
 static void log_failure(struct bastion_host *h, enum rc rc, const char *why)
 {
     bool has_log = h->bastion->env->log;
@@ -114,8 +118,8 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     h->link = NULL;
     if (h->bastion->has_list)
         why = bastion_listed_closed(h, rc, why);
-    /* Do not log a normal close. One also occurs when the moat server reopens its connections after
-     * a snapshot. */
+    /* Do not log a session that closed normally. Sessions also close normally when the moat server
+     * reopens its connections after a snapshot. */
     if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
         log_failure(h, rc, why);
     note_failure(h, rc, why);
@@ -132,9 +136,10 @@ static void on_notice(void *arg, const char *line, bool show)
         bastion_notice(h->bastion, hostname_of(h), line);
 }
 
-/* Use short timeouts for peer connections. TCP doubles its retransmission interval, so after an
- * outage a new connection works sooner than the old one. Name lookups and proxies keep their longer
- * timeouts. */
+/* Use short timeouts for connections between members, so that a broken connection is replaced
+ * quickly. After an outage, a new connection works sooner than the old one, because TCP keeps
+ * doubling the old one's retransmission interval. The connect timeout stays long if a name lookup
+ * or a proxy is involved. */
 static void shorten_timeouts(struct sshconf_host *host, struct link_options *opt)
 {
     host->alive_interval_s = (uint32_t)min_u64(host->alive_interval_s, BASTION_PEER_PROBE_S);

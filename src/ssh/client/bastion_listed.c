@@ -11,8 +11,8 @@
 #define RELOGIN_MS_MAX  3000u
 /* Each rejected login, up to this many, adds BASTION_BACKOFF_MS to the wait before the next. */
 #define REJECTIONS_MAX 12u
-/* The same limit for a cluster member. It is lower because the quorum may depend on the next
- * login. */
+/* Replaces REJECTIONS_MAX when a cluster member logs in. It is lower because the quorum may depend
+ * on the next login. */
 #define MEMBER_REJECTIONS_MAX 3u
 
 static uint64_t now_ns(const struct bastion_host *h)

@@ -69,10 +69,12 @@ static void finish(struct bastion *b)
     }
 }
 
-/* Report whether a host's failure justifies updating the host list and certificate early. It does
- * not if every host rejects the user, because the update would only add failed logins. A slow login
- * counts only if a host that was dialed later already works; otherwise the whole network may be
- * slow. */
+/* Report whether the host list and the user's certificate should be updated early. That is so if:
+ * - A host failed for a reason other than rejecting the user.
+ * - One host rejects the user while another works. If all hosts reject the user, an update would
+ *   only add failed logins.
+ * - A login is slow while a host that was dialed later already works. Without such a host, the
+ *   whole network may be slow. */
 static bool has_trouble(struct bastion *b)
 {
     bool works = false;

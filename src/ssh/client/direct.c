@@ -129,8 +129,8 @@ static void on_refused(void *arg, enum ssh_refusal refusal, const char *text)
         report_refusal(d, refusal, text, NULL);
     } else if (d->next > 0 && d->opt.names == DIRECT_EXPLAIN) {
         report_refusal(d, SSH_REFUSAL_PROHIBITED, d->prohibition, of_other_name(d));
-        /* For a Unix socket, sshd says only "open failed", whatever the cause. */
     } else if (d->trying.is_path && strcmp(text, NO_REASON) == 0) {
+        /* For a Unix socket, sshd says only "open failed", whatever the cause. */
         report_refusal(d, refusal, text,
                        mem_printf("the SSH server could not reach %s, or does not permit it "
                                   "(AllowStreamLocalForwarding, or the key's options)",

@@ -67,7 +67,9 @@ PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, co
     va_start(args, fmt);
     vsnprintf(failure.text, sizeof(failure.text), fmt, args);
     va_end(args);
-    if (p->forward->listens) /* otherwise keep the error that explains why it is not listening */
+    /* Record the failure only while the forward is listening. If it is not, keep the earlier error
+     * that explains why. */
+    if (p->forward->listens)
         p->forward->failure = failure;
     if (!p->socks)
         p->forward->failing = failure;
@@ -76,7 +78,9 @@ PRINTF(3, 4) static void refuse(struct forward_conn *p, enum socks_reply how, co
     if (!p->is_asking)
         reply(p, how);
     stop_waiting(p);
-    if (p->offered) { /* do not reveal the local target's address to the server */
+    /* Send a fixed text, because failure.text could reveal the local target's address to the
+     * server. */
+    if (p->offered) {
         if (how == SOCKS_NOT_ALLOWED)
             ssh_channel_refuse(
                 p->offered, SSH_REFUSAL_PROHIBITED,
@@ -202,9 +206,11 @@ static void on_no_connection(void *arg, enum rc rc, const char *why)
                p->target.port, why);
 }
 
-/* Report whether the PermitRemoteOpen entries allow *addr. The comparison uses normalized names, so
- * "localhost" matches an entry for 127.0.0.1 although it could also reach ::1. Therefore replace
- * *addr with the exact address that the matching entries allow, if they all agree on one. */
+/* Report whether the PermitRemoteOpen entries allow *addr. This may also change *addr.
+ *
+ * "localhost" matches an entry for 127.0.0.1, but a connection to "localhost" could reach ::1
+ * instead. To prevent that, *addr is replaced with the exact address of the matching entries, if
+ * they all name the same address. */
 static bool permits(const struct sshconf_texts *permissions, struct address *addr)
 {
     struct address agreed = *addr;

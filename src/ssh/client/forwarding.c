@@ -56,9 +56,9 @@ static void listen_on_path(struct forward *f, struct err *err)
 }
 
 /* Listen on the addresses of the forward's host name. As in ssh, it is enough if one address can be
- * bound. An address that is in use is still reported, because the other program would receive some
- * of the forward's connections. When called again, bind only the address family (IPv4 or IPv6) that
- * is still missing. */
+ * bound. If another program already uses one of the addresses, report that, because that program
+ * would receive some of the forward's connections. When called again, bind only the address family
+ * (IPv4 or IPv6) that is still missing. */
 static void listen_on_port(struct forward *f, enum sshconf_log level, struct err *err)
 {
     static const int families[] = {AF_UNSPEC, AF_INET, AF_INET6};
@@ -86,8 +86,9 @@ static void listen_on_port(struct forward *f, enum sshconf_log level, struct err
         if (listen_at(f, &opt, &why) == RC_OK)
             tunnel_log(t, SSHCONF_LOG_DEBUG, "Local forwarding listening on %s port %u.", host,
                        f->listen.port);
-        /* prefer any other error to "IPv6 is unavailable" */
         else if (err->rc == RC_OK || err->rc == RC_INVALID)
+            /* Keep the first error, unless it is RC_INVALID ("IPv6 is unavailable"). Any other
+             * error is more useful. */
             *err = why;
         f->has_family[is_6] |= why.rc == RC_OK;
         if (why.rc == RC_ADDR_IN_USE)
@@ -230,9 +231,9 @@ static void request_remote_forward(struct timer *retry)
     struct ssh_session *s = server_conn_session(f->server);
     if (!s)
         return;
-    /* Before the first forward request, send a keepalive probe. The server's debug messages that
-     * arrive before the probe's reply concern the login, and must not be taken as the reason for a
-     * refused forward. */
+    /* The server's debug messages may explain why a forward is refused, but its earliest messages
+     * are about the login. To tell them apart, send a keepalive probe before the first forward
+     * request. Messages that arrive before the probe's reply are about the login. */
     if (f->server->asked++ == 0)
         ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_PROBE}, on_caught_up, f->server);
     ssh_request_send(s, &(struct ssh_request){SSH_REQUEST_LISTEN, on_the_wire(f)}, on_answer, f);

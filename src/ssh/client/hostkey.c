@@ -243,8 +243,9 @@ static bool fits_address(struct hostkey_verifier *t, enum hostkey_name name)
 static const struct known_host *find_unusable(const struct hostkey_verifier *t)
 {
     const struct known_hosts *known = &t->known[HOSTKEY_EXACT];
-    /* If ssh could read such a line, return it. Otherwise return a damaged line, unless one of the
-     * damaged lines contains the key that the server presented. */
+    /* First look for a line that ssh can use but moat cannot. If there is none, return a malformed
+     * line. Return NULL instead if one of the malformed lines contains the key that the server
+     * presented. */
     for (size_t i = 0; i < known->n; i++)
         if (known->at[i].kind == KNOWN_HOST_UNUSABLE && !known->at[i].is_bad)
             return &known->at[i];

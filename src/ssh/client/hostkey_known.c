@@ -228,8 +228,9 @@ static bool brings(const char *algorithm, const struct ssh_key_type *type)
     return ssh_algorithm_fits(ssh_algorithm_plain(algorithm), buf_slice(&blob));
 }
 
-/* Rank a host key algorithm; lower is better. known_hosts may list a host under several names (enum
- * hostkey_name). The rank is the first name that has a key or CA for this algorithm. */
+/* Rank a host key algorithm; lower is better. known_hosts may list a host under several forms of
+ * its name (enum hostkey_name). Return the first form under which known_hosts has a key or CA for
+ * this algorithm. That enum value is the rank. */
 static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algorithm)
 {
     enum hostkey_name otherwise = HOSTKEY_NAMES;
@@ -248,8 +249,9 @@ static enum hostkey_name rank(const struct hostkey_verifier *t, const char *algo
                 continue;
             if (!hostkey_revocation(t, &h->key) && !hostkey_is_too_short(t, &h->key))
                 return name;
-            /* The known key is revoked or too short. Still prefer its algorithm to those without a
-             * known key, so that the login fails with that reason. */
+            /* The known key is revoked or too short. Still rank its algorithm ahead of algorithms
+             * that have no known key. The server then presents this key, and the login error names
+             * the real problem. */
             otherwise = HOSTKEY_MISTAKE;
         }
     return otherwise;

@@ -128,9 +128,9 @@ static void on_proofs(void *arg, enum rc rc, struct slice body)
     }
     if (rc == RC_OK)
         write_down(t);
-    /* RC_UNSUPPORTED means that an old server signed its proof with SHA-1. That is not shown as a
-     * warning. */
     else if (rc != RC_CLOSED)
+        /* RC_UNSUPPORTED means that an old server signed its proof with SHA-1. In that case, the
+         * message is printed only with -v. */
         user_notify(&t->user, rc != RC_UNSUPPORTED,
                     "The known host keys of %s were not updated: the server did not prove that it "
                     "owns the new keys.",

@@ -328,7 +328,9 @@ static enum rc ask_agent(struct keyring_offer *o, const struct ssh_binding *bind
     enum rc rc = agent_open(o->host->agent, &o->agent, &o->agent_flaw);
     enum rc bound = rc == RC_OK && binding ? agent_bind(o->agent, binding, NULL) : RC_UNSUPPORTED;
     o->is_bound = bound == RC_OK;
-    if (bound == RC_CLOSED) { /* some agents disconnect on an unknown request */
+    /* Reconnect: some agents close the connection if they do not know the session binding
+     * request. */
+    if (bound == RC_CLOSED) {
         close(o->agent);
         o->agent = -1;
         rc = agent_open(o->host->agent, &o->agent, &o->agent_flaw);
@@ -347,8 +349,9 @@ struct keyring_offer *keyring_offer_new(struct keyring *k, const struct keyring_
     if (host->agent && ask_agent(o, opt->binding) != RC_OK)
         user_notify(&o->user, false, "Cannot use the SSH agent at %s: %s", host->agent,
                     o->agent_flaw.text);
-    /* Offer explicitly named keys before the agent's keys. Permissions depend on the key, and an
-     * agent with many keys would use up the server's MaxAuthTries. */
+    /* If the user named key files, offer them before the agent's keys. The user's permissions
+     * depend on which key logs in, and an agent with many keys would use up the server's
+     * MaxAuthTries. If no key file was named, the agent's keys come first. */
     if (host->default_identities)
         add_the_agent_s(o);
     for (size_t i = 0; i < host->identity_files.n; i++)

@@ -21,7 +21,8 @@
 #define LOOK_S 5u /* seconds between checks whether a connection step has timed out */
 
 struct link {
-    /* For a link to a jump host, opt.ops becomes NULL when the link that runs through it ends. */
+    /* If this link connects to a jump host, another link uses it. When that other link ends, it
+     * sets this link's opt.ops to NULL. */
     struct link_options opt;
     struct env *env;
     struct address addr;
@@ -35,7 +36,7 @@ struct link {
     struct ssh_session *session;
     struct hostkey_verifier *hostkey_verifier;
     struct keyring_offer *offer; /* set from host key verification until the login completes */
-    struct buf user_key;         /* the public key that signed last */
+    struct buf user_key;         /* the user key of the latest signing attempt */
     struct timer timer;          /* checks for a timeout, or closes the link once `why` is set */
     uint64_t step_ns;            /* when the current step of connecting or logging in began */
     bool greeted;                /* the server's version string had arrived at the last check */
@@ -132,7 +133,7 @@ static void on_acknowledge(void *arg)
 static uint32_t step_limit_s(struct link *l)
 {
     const struct sshconf_host *host = l->opt.host;
-    if (l->offer) /* as in ssh, ConnectTimeout does not apply after the key exchange */
+    if (l->offer) /* The key exchange is over. As in ssh, ConnectTimeout no longer applies. */
         return on_transit(l).failing ? LINK_STEP_S : LINK_ANSWER_S;
     if (host->connect_timeout_s > 0)
         return host->connect_timeout_s;
@@ -149,7 +150,8 @@ static void check_step_timeout(struct link *l)
     uint64_t now_ns = env_now_ns(l->env);
     const struct ssh_facts *facts = l->session ? ssh_session_facts(l->session) : NULL;
     if (facts && *facts->version && !l->greeted && l->opt.host->connect_timeout_s == 0) {
-        l->greeted = true; /* restart the timeout for the key exchange */
+        /* The server's version string has arrived. Restart the timeout for the key exchange. */
+        l->greeted = true;
         l->step_ns = now_ns;
     }
     uint64_t until_ns = l->step_ns + (uint64_t)step_limit_s(l) * NS_PER_S;
@@ -226,7 +228,9 @@ static void on_host_key(void *arg, struct slice blob)
     debug(l, mem_printf("kex: host key algorithm: %s", facts->host_key));
     if (l->why)
         return;
-    timer_stop(l->env->timers, &l->timer); /* DNS lookups and commands have their own timeouts */
+    /* Stop the link's timeout during the host key check. The check's DNS lookups and commands have
+     * their own timeouts. */
+    timer_stop(l->env->timers, &l->timer);
     hostkey_check(l->hostkey_verifier, blob, ssh_client_denial(l->session).is_hub);
 }
 
@@ -363,7 +367,8 @@ static struct layer *log_in(void *arg)
     ssh_client_sign_with(l->session, host->user_algorithms,
                          host->pubkey_authentication != SSHCONF_PUBKEY_UNBOUND);
     if (!l->why)
-        timer_stop(l->env->timers, &l->timer); /* KnownHostsCommand has its own timeout */
+        /* hostkey_order may run KnownHostsCommand, which has its own timeout. */
+        timer_stop(l->env->timers, &l->timer);
     hostkey_order(l->hostkey_verifier);
     return ssh_session_layer(l->session);
 }

@@ -11,9 +11,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Sits between the SSH channel and the splice that copies standard input and output, and keeps the
- * channel open. The splice would close it once both directions have ended, but the command's exit
- * status arrives only after that. */
+/* A layer that keeps the SSH channel open until the command's exit status arrives. It sits between
+ * the channel and the splice, which copies standard input and output. Without this layer, the
+ * splice would close the channel as soon as both directions have ended, and the exit status would
+ * be lost. */
 struct far_program {
     struct layer layer;
     struct layer_below below;

@@ -193,7 +193,8 @@ static enum rc listen_at(struct relay *r, struct address at)
         .mode = r->opt.mode,
         .arg = r,
         .on_accept = on_accept};
-    if (at.is_path) /* an overlong path is left unterminated, which io_listener_bind rejects */
+    /* If the path is too long, the copy has no terminating NUL, and io_listener_bind rejects it. */
+    if (at.is_path)
         memcpy(opt.address.path, at.name, sizeof(opt.address.path));
     else if (strcmp(at.name, "*") != 0)
         memcpy(opt.address.host, at.name, sizeof(opt.address.host));

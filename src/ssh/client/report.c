@@ -13,8 +13,8 @@ static bool answers(const struct server_conn *u)
     return server_conn_session(u) && u->round_trip_ns > 0;
 }
 
-/* A host also counts as responding if any bytes have arrived. On a slow link, the reply to the
- * probe is queued behind other data. */
+/* Report whether the host has answered the keepalive probe, or has sent any other bytes since the
+ * probe. Other bytes count because, on a slow link, the probe's reply is queued behind them. */
 static bool is_responding(const struct server_conn *u)
 {
     const struct ssh_session *s = server_conn_session(u);

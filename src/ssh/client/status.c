@@ -1,6 +1,6 @@
-/* Both ends of a tunnel's status socket. The request is one letter that selects the output format,
- * optionally followed by STRICT, which older tunnels ignore. The response is one letter that says
- * whether the tunnel is healthy, followed by the report. */
+/* The server and the client of a tunnel's status socket. The request is one letter that selects the
+ * output format. The STRICT marker may follow it; older tunnels ignore that marker. The response is
+ * one letter that says whether the tunnel is healthy, followed by the report. */
 #include "ssh/client/status.h"
 
 #include "core/base/mem.h"
@@ -264,7 +264,7 @@ enum rc tunnel_status(const char *control, bool json, bool strict, struct buf *o
             buf_append_str(out, reports++ == 0 ? "" : json ? "," : "\n");
             buf_append_slice(out, slice_skip(buf_slice(&k.heard), 1));
             *well &= k.heard.p[0] == WELL;
-        } else if (k.is_stale && !control) { /* left by a tunnel that was killed */
+        } else if (k.is_stale && !control) { /* a killed tunnel left this socket file behind */
             (void)unlink(path);
         } else {
             rc = err_set(err, k.outcome.rc, "cannot get the status of a tunnel at %s: %s", path,

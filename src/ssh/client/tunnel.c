@@ -147,7 +147,8 @@ static void on_changed(struct timer *soon)
         has_channels |=
             server_conn_session(u) && ssh_session_facts(server_conn_session(u))->channels > 0;
     }
-    /* As in ssh, connections that were opened while the command ran are allowed to finish. */
+    /* As in ssh, do not exit when the remote command ends, but let the open forwarded connections
+     * finish first. */
     bool is_through = t->n_programs == 0 && (!has_hope || (t->is_done && t->n_conns == 0));
     /* Wait until the host has closed all channels too. Exiting earlier could lose data that the
      * host has not delivered yet. */

@@ -103,8 +103,8 @@ static const char *up_to_empty_entry(struct parser *p, const char *list)
 static enum rc set_expiry(struct parser *p, const char *value)
 {
     uint64_t expiry_s;
-    /* sshd's strptime allows spaces between the numbers. So for a value with spaces, return
-     * RC_UNSUPPORTED, which means that sshd might accept the line. */
+    /* moat rejects a date with spaces, but sshd's strptime allows spaces between the numbers. For
+     * such a date, return RC_UNSUPPORTED, which means that sshd might accept the line. */
     if (!sshconf_date(value, &expiry_s))
         return err_set(&p->why, strchr(value, ' ') ? RC_UNSUPPORTED : RC_INVALID,
                        "invalid expires time \"%.40s\": expected YYYYMMDD[HHMM[SS]][Z]", value);
@@ -138,8 +138,8 @@ static enum rc set_variable(struct parser *p, const char *value)
         return err_set(&p->why, RC_INVALID,
                        "invalid environment string: expected NAME=VALUE, with only letters, digits "
                        "and _ in NAME");
-    /* sshd does not count repeated names, so it might accept this line. RC_UNSUPPORTED reports
-     * that. */
+    /* sshd has the same limit, but counts a repeated variable name only once. So return
+     * RC_UNSUPPORTED, which means that sshd might accept the line. */
     if (++p->variables > ENVIRONMENT_MAX)
         return err_set(&p->why, RC_UNSUPPORTED, "too many environment strings: the limit is %u",
                        ENVIRONMENT_MAX);
@@ -318,8 +318,8 @@ enum rc sshconf_authorized_principal(struct slice line, struct sshconf_at at, bo
         return err_set(err, p.why.rc, "bad principals options: %s", p.why.text);
     if (p.options.cert_authority)
         return err_set(err, RC_UNSUPPORTED, "cert-authority flag invalid here");
-    /* sshd would select this line and then refuse the certificate. Return RC_UNSUPPORTED, so that
-     * no later line is used instead. */
+    /* If these checks fail, sshd would still select this line and then refuse the certificate.
+     * Return RC_UNSUPPORTED, so that the caller does not use a later line instead. */
     if (check_options(&p) != RC_OK)
         return err_set(err, RC_UNSUPPORTED, "bad principals options: %s", p.why.text);
     out->options = p.options;

@@ -333,7 +333,9 @@ enum rc sshconf_host_resolve(const struct sshconf_query *query, struct arena *ar
         if (rc != RC_OK)
             return err_set(err, rc, "%s%s", why.text, d == way ? "" : " (for a jump host)");
         d->host.log_level = way->host.log_level;
-        if (d->host.connect_timeout_s == 0) /* in ssh, the timeout also covers the jump hosts */
+        /* A jump host without its own ConnectTimeout uses the destination's, because in ssh that
+         * timeout also covers the jump hosts. */
+        if (d->host.connect_timeout_s == 0)
             d->host.connect_timeout_s = way->host.connect_timeout_s;
         if (!d->host.jumps)
             break;

@@ -277,8 +277,8 @@ static enum rc take_algorithms(struct client_draft *d, const struct client_keywo
                      "a list without \"!\"; to remove algorithms, begin the list with \"-\"", err);
     AUTO(mem_free_at) char *left = ssh_algorithms_select(k->purpose, word);
     AUTO(mem_free_at) char *all = ssh_algorithms_select(k->purpose, NULL);
-    /* An empty list is valid for MACs, which AEAD ciphers do not need, and for
-     * CASignatureAlgorithms, which plain host keys do not need. */
+    /* Two lists may be empty. MACs may, because AEAD ciphers need no MAC. CASignatureAlgorithms
+     * may, because plain host keys have no CA signature. */
     if (!*left && k->purpose != SSH_FOR_MAC && !is_for_ca)
         return err_set(err, RC_INVALID, "%s %s selects no supported algorithm; moat supports: %s",
                        k->name, word, all);
@@ -411,10 +411,10 @@ enum rc client_draft_set(struct client_draft *d, const struct sshconf_setting *s
             err, RC_INVALID,
             "keyword %s extra arguments at end of line: quote a value that contains spaces",
             s->keyword);
-    /* A line has no effect if its block does not apply or its keyword is already set. Such a line
-     * is only validated. Algorithm lists and forwards with ${VAR} are not even validated: a block
-     * for another host may use algorithms that only OpenSSH has, or a variable that is not set
-     * now. */
+    /* A line has no effect if its Host or Match block does not apply, or if its keyword is already
+     * set. Validate such a line, but do not store its value. Skip the validation for:
+     * - Algorithm lists, because a block for another host may use algorithms that only OpenSSH has.
+     * - Forwards that contain ${VAR}, because the variable may not be set now. */
     if (!applies || !is_open(d, k))
         return k->kind == KIND_ALGORITHMS || (k->kind == KIND_FORWARD && strstr(s->rest, "${"))
                    ? RC_OK

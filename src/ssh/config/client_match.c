@@ -86,7 +86,7 @@ static enum rc check_criterion(const struct client_draft *d, const char *name, c
                        value);
     if (!subject)
         *holds = client_is_in_network(slice_str(value));
-    else if (!*subject) /* an unset tag or command matches only "", not even * */
+    else if (!*subject) /* an unset tag or command matches the pattern "", but not "*" */
         *holds = !*value;
     else
         *holds = ssh_patterns_match(slice_str(value), slice_str(subject),

@@ -128,9 +128,9 @@ static bool is_permitted_cname(const struct client_draft *d, const char *name, c
     return false;
 }
 
-/* Look up `asked`, the form of `name` to send to DNS. If it resolves, set the host name to `name`,
- * or to its CNAME if that is permitted. The connection is later made to `asked`, so that the
- * resolver's search domains cannot lead to another host. */
+/* Look up a host name in DNS. `asked` is `name` in the form that is sent to the resolver. If it
+ * resolves, set the host name to `name`, or to its CNAME if that is permitted. The connection is
+ * later made to `asked`, so that the resolver's search domains cannot lead to another host. */
 static bool try_name(struct client_draft *d, const char *asked, const char *name)
 {
     struct addrinfo *found = look_up(d, asked, AI_CANONNAME);

@@ -194,9 +194,10 @@ static void add(struct known_hosts *k, const struct known_host *h)
     k->at[k->n++] = *h;
 }
 
-/* Parse a line that contains NUL bytes or bare CRs. Such a line never grants trust. But ignoring it
- * could make a known host look new, or lose a revocation, so it is parsed with the NUL bytes
- * removed. `utf16` is the error text if the cause is UTF-16 encoding, otherwise NULL. */
+/* Parse a line that contains NUL bytes, or CRs without an LF. The keys on such a line are never
+ * trusted. The line is still parsed, with the NUL bytes removed, because ignoring it could make a
+ * known host look new or lose a revocation. `utf16` is the error text to use if the line is UTF-16,
+ * and NULL if it is not. */
 static void read_non_text(struct known_hosts *k, const char *name, struct slice line,
                           struct sshconf_at at, const char *utf16)
 {
@@ -233,8 +234,9 @@ void known_hosts_collect(struct known_hosts *k, const char *name, const char *fi
     for (struct sshconf_at at = {file, 1}; text.n > 0; at.line++) {
         struct slice line = slice_take_until(&text, '\n');
         struct known_host h = {.at = at};
-        /* As in ssh, a NUL byte ends the text of a line. If there is no space before the NUL,
-         * assume UTF-16, where at most one character precedes the first NUL. */
+        /* As in ssh, a NUL byte ends the text of a line. If no space comes before the NUL, assume
+         * that the line is UTF-16. In UTF-16 text, the first NUL comes after at most one
+         * character. */
         struct slice head = slice_of(line.p, strnlen((const char *)line.p, line.n));
         struct slice tail = slice_skip(line, head.n);
         while (head.n > 0 && head.p[head.n - 1] == '\r')
@@ -366,15 +368,15 @@ enum rc known_hosts_add(const char *path, const char *name, const struct ssh_key
         return rc;
     if (c.text.n > 0 && c.text.p[c.text.n - 1] != '\n')
         buf_append_u8(&line, '\n');
-    /* Always hash a name that is empty or has special characters. In plain text, it would match
-     * other hosts or no host. */
+    /* Always hash a name that is empty or has special characters. Written as plain text, such a
+     * name would match the wrong hosts, or no host at all. */
     write_line(name, key, hashed || !*name || strpbrk(name, "*?!,@#| \t\r\n"), &line);
     return fd_write_all(c.fd, buf_slice(&line)) == RC_OK ? RC_OK : unwritable(path, err);
 }
 
-/* Remove `name` from the host names of line `h`, while copying the file from `rest` to `out`. Copy
- * everything up to the end of that line's names, and return the text that remains to be copied. If
- * `name` was the line's only name, drop the whole line. */
+/* Remove `name` from the host names on line `h`. `rest` is the part of the file that has not been
+ * copied to `out` yet. Copy it up to the end of that line's host names, leaving out `name`, and
+ * return the new rest. If `name` was the line's only name, drop the whole line. */
 static struct slice cut_name(struct slice rest, const struct known_host *h, const char *name,
                              struct buf *out)
 {

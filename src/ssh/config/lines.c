@@ -30,8 +30,8 @@ enum rc sshconf_lines_init(struct sshconf_lines *l, const char *file, struct sli
         return err_set(err, RC_MALFORMED,
                        "%s has NUL bytes in line %u and may be UTF-16; save it as UTF-8 text", file,
                        line_of(text, zero));
-    /* As in OpenSSH, a bare CR does not end a line. Otherwise a key's comment could contain a
-     * second key. */
+    /* Reject a file whose lines end in CR only. As in OpenSSH, a CR alone does not end a line. If
+     * it did, a second key could be hidden in a key's comment. */
     if (text.n > 1 && memchr(text.p, '\r', text.n - 1) && !memchr(text.p, '\n', text.n))
         return err_set(err, RC_MALFORMED,
                        "%s has CR-only line endings; save it with LF line endings", file);
@@ -71,7 +71,9 @@ static struct slice usable_part(const struct sshconf_lines *l, struct slice line
     const uint8_t *zero = memchr(line.p, '\0', line.n);
     struct slice part = text_trim_blanks(zero ? slice_of(line.p, (size_t)(zero - line.p)) : line);
     if (zero && !memchr(part.p, ' ', part.n) && !memchr(part.p, '\t', part.n)) {
-        if (has_text(line)) /* do not report the NUL after a UTF-16 file's last LF */
+        /* Do not warn about a line without text, such as the NUL byte that follows the last LF of a
+         * UTF-16 file. */
+        if (has_text(line))
             note_utf16(l, line);
         return slice_of(line.p, 0);
     }

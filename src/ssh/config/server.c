@@ -47,7 +47,8 @@ void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], st
             *(struct sshconf_strings *)field = (struct sshconf_strings){.at = line->at};
         else if (first)
             memcpy(field, &line->value, k->type->size);
-        /* For a list keyword, use the default only if no value was configured. */
+        /* Append the line's values to a list keyword. A line without a file is the built-in
+         * default, which is used only if no value was configured. */
         if (k->type->adds && (first || line->at.file))
             add(field, &line->value.strings, arena);
     }
@@ -57,7 +58,8 @@ static struct sshconf_rules rules_with(const struct sshd *s, const struct sshcon
                                        const struct sshd_match *supposed, struct arena *arena)
 {
     struct sshd result = {0};
-    memcpy(&result, s, offsetof(struct sshd, owners)); /* not `owners`: other threads modify it */
+    /* Copy only the fields before `owners`, because other threads modify `owners`. */
+    memcpy(&result, s, offsetof(struct sshd, owners));
     bool seen[SSHD_KEYWORDS_MAX] = {0};
     for (const struct sshd_block *b = s->blocks; b; b = b->next)
         if (b->match && (b->match == supposed || sshd_match_fit(b->match, c) == SSHD_FITS))
@@ -111,7 +113,8 @@ static bool is_for_channel(struct slice pattern, const char *type)
 {
     if (strcmp(type, "global") == 0) /* as a special case, wildcards do not match "global" */
         return slice_eq(pattern, SLICE_LIT("global"));
-    if (slice_has_prefix(pattern, SLICE_LIT("session:"))) /* syntax before OpenSSH 9.7 */
+    /* Treat "session:...", the syntax before OpenSSH 9.7, as "session". */
+    if (slice_has_prefix(pattern, SLICE_LIT("session:")))
         pattern = SLICE_LIT("session");
     return ssh_pattern_matches(pattern, slice_str(type), false);
 }

@@ -133,7 +133,8 @@ void sshd_lint_check(const struct sshd_lint_case *c, struct rule_report *out)
         return;
     sshconf_where(c->key.at.file ? c->key.at : at, where);
     for (size_t i = 0; i < ARRAY_LEN(rules); i++)
-        /* report a global line only once, not once per Match block */
+        /* A global sshd_config line is checked again for each Match block. Report each of its
+         * findings only once. */
         if (c->key.at.file || !is_known(out, &rules[i], where))
             (void)rule_apply(&rules[i], 1, 1, c, where, out);
 }

@@ -22,8 +22,8 @@ struct reader {
     unsigned lines;
     bool noted[SSHD_ABSENT_MAX];
     bool turned_off[SSHD_ABSENT_MAX]; /* unsupported keywords (sshd_absent) that -o turned off */
-    /* Unsupported keywords that a line outside any Match block turned off. Later such lines are
-     * ignored, because the first value wins. */
+    /* Unsupported keywords that a global line (outside any Match block) has turned off. Later
+     * global lines for such a keyword are ignored, because the first value wins. */
     bool off_first[SSHD_ABSENT_MAX];
     struct sshconf_notes *faults; /* if set, collects errors so that parsing can continue */
     struct err *err;
@@ -180,7 +180,9 @@ static bool is_directory(struct reader *r, const char *path)
 {
     AUTO(buf_fini) struct buf found = {0};
     AUTO(mem_free_at) char *itself = mem_printf("%s/.", path);
-    if (!strpbrk(path, "*?[\\")) /* with wildcards, glob could match a different path */
+    /* Use glob to test whether "path/." exists. Skip a path with wildcard characters, because glob
+     * could match a different path. */
+    if (!strpbrk(path, "*?[\\"))
         sshconf_files_glob(r->files, itself, &found);
     return found.n > 0;
 }

@@ -3,7 +3,7 @@
 #include "core/base/text.h"
 
 #define WITH_VALUE "BDEFIJLOPQRSWbceilmopw"
-#define OVERRIDING "BSbcm"  /* options with an argument for which the last occurrence wins */
+#define OVERRIDING "BSbcm"  /* options that take an argument; if repeated, the last one wins */
 #define IDLE       "2CKeky" /* accepted and ignored: they control features that moat lacks */
 
 static const struct meaning {

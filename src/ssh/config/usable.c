@@ -34,9 +34,9 @@ static enum rc fail_at_line(struct err *err, struct sshconf_at at, const char *t
     return err_set(err, RC_INVALID, "%s: nobody can log in: %s", sshconf_where(at, where), text);
 }
 
-/* Each obstacle in `all` tests for a setting that prevents every login. Find the first one that
- * applies globally and that no Match block lifts. Return its message and set *at to the setting's
- * location, or return NULL if there is none. */
+/* Each entry of `all` tests for one setting that prevents every login. Find the first such setting
+ * that is in the global configuration and that no Match block overrides. Return the entry's message
+ * and set *at to the setting's location. Return NULL if there is none. */
 static const char *find_obstacle(const struct sshconf_server *s, const struct obstacle *all,
                                  struct sshconf_at *at)
 {

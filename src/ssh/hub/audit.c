@@ -47,8 +47,8 @@ struct audit {
     char hash[CHAIN_LOG_HASH_LEN + 1];            /* hash of the last line */
     struct buf rest;                              /* unwritten remainder of the last line */
     struct log_bucket buckets[AUDIT_BUCKETS + 1]; /* rate limiters; the last is for denied logins */
-    /* Reported in the next line: events dropped by the rate limit, events lost to write errors, and
-     * the size of an incomplete line removed at startup. */
+    /* Three counters that the next log line reports: events dropped by the rate limit, events lost
+     * to write errors, and bytes of an incomplete line that was removed at startup. */
     uint64_t omitted, lost, torn_bytes;
     bool failing;
 };
@@ -109,7 +109,7 @@ enum rc audit_open(struct env *env, const char *path, struct audit **out, struct
 static size_t bucket_of(const struct audit_event *e)
 {
     size_t sum = 0;
-    /* summing the bytes spreads well enough, because e->key is a fingerprint */
+    /* e->key is a fingerprint, so the sum of its bytes is a good enough hash. */
     for (const char *c = e->key; c && *c; c++)
         sum += (uint8_t)*c;
     return e->kind == AUDIT_LOGIN_DENIED ? AUDIT_BUCKETS : sum % AUDIT_BUCKETS;
@@ -204,8 +204,9 @@ static void append(struct audit *a, const struct kind *kind, const struct audit_
     }
     json_finish(&w);
     chain_log_format_line(a->hash, buf_slice(&json), &a->rest);
-    /* This line reports the three counters, so reset them. The exception is a failed write that
-     * leaves the file empty: the next call discards this line, and must report them again. */
+    /* The new log line reports the three counters, so reset them. But keep them if the write failed
+     * and the file is still empty: the next call then discards the unwritten line, and must report
+     * the counts again. */
     if (flush(a) || lseek(a->fd, 0, SEEK_END) > 0)
         a->omitted = a->lost = a->torn_bytes = 0;
 }

@@ -71,8 +71,9 @@ static void on_silence(struct timer *t)
 
 static void on_probed(void *arg, enum rc rc, struct slice body)
 {
-    /* The reply to the keepalive needs no handling. Any byte from the client already stops the
-     * probe timer, because the reply itself may be queued after a lot of data. */
+    /* The reply to the keepalive needs no handling here, because any byte from the client stops the
+     * probe timer. The hub does not wait for the reply itself, which may be queued after a lot of
+     * data. */
     (void)arg;
     (void)rc;
     (void)body;

@@ -14,7 +14,7 @@ struct control {
     char request[REQUEST_MAX];
     size_t n;
     struct buf answer;
-    struct layer *stream; /* after a "connect" request, the layer that handles all data */
+    struct layer *stream; /* NULL, or the tunnel connection that a "connect" request opened */
 };
 
 /* Find a tunnel endpoint by name: [ACCOUNT/]PORT, [ACCOUNT/]HOST:PORT, [ACCOUNT/]unix:PATH, or

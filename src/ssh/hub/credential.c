@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #define REFERENCE "moat-reference"
-/* A plain key of more bytes than this is stored like a certificate. An RSA key of 8,192 bits is
- * below the limit. */
+/* A plain key that is larger than this many bytes is stored once and shared, like a certificate. An
+ * RSA key of 8,192 bits is below the limit. */
 #define PLAIN_KEY_MAX 1100u
 
 static bool is_shared(struct slice blob)

@@ -34,8 +34,9 @@ void duplicate_check(const struct client_conn *cc)
         return;
     list_each (item, &cc->hub->clients) {
         struct client_conn *old = CONTAINER_OF(item, struct client_conn, link);
-        /* Skip sessions that serve an endpoint, because listen.c detects those conflicts. Also skip
-         * sessions of the other address family: one machine may use both IPv4 and IPv6. */
+        /* Look for another session of this key from a different IP address. Skip sessions that have
+         * a remote forward, because listen.c detects those conflicts. Also skip sessions of the
+         * other address family: one machine may use both IPv4 and IPv6. */
         if (old->tenant != cc->tenant || !old->ready || old->ending || old->is_probed ||
             !list_empty(&old->claims) || strcmp(old->from.name, cc->from.name) == 0 ||
             !strchr(old->from.name, ':') != !strchr(cc->from.name, ':'))

@@ -93,9 +93,9 @@ static void store(struct hub *hub, struct credential *c, struct slice line)
                   hub->opt->state_dir, rc_text(rc));
 }
 
-/* Update the endpoint after a change to the sessions that serve it. Recompute which keys they admit
- * with allow=. If the hub chose the port and no session is left, put the endpoint on its owner's
- * list of reusable ports. */
+/* Call this when the set of sessions that serve the endpoint has changed. Update the list of keys
+ * that those sessions admit with the allow= command. If the hub chose the port and no session is
+ * left, put the endpoint on its owner's list of reusable ports. */
 static void refresh(struct endpoint *e)
 {
     e->is.allowed = NULL;

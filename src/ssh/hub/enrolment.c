@@ -90,8 +90,7 @@ void enrolment_request(struct client_conn *cc, struct slice body)
 }
 
 /* Disconnect a revoked key's sessions and release its tunnel endpoints immediately. The periodic
- * check of the enrolment file is not enough: it comes later, and it keeps the endpoints if the
- * revoked key was the last one in the file. */
+ * check of the enrolment file would notice the revocation only later. */
 static void end_access(struct hub *hub, const char *account, const char *key)
 {
     struct tenant *t = tenant_hold(hub, account, key);

@@ -23,8 +23,8 @@ struct side {
     struct list link;
     struct forward *forward;
     struct client_conn *client_conn; /* NULL if this side is a socket */
-    /* The SSH channel. Once it is open, it may be freed at any time; use the pointer only while
-     * splice_end() for this side has a non-NULL `below`. */
+    /* The SSH channel. Once open, it may be freed at any time. Use this pointer only while the
+     * channel is attached to the data relay: splice_end(...)->below is not NULL for this side. */
     struct ssh_channel *channel;
     uint64_t fed; /* bytes received from this side, as of the last count() */
 };
@@ -42,7 +42,7 @@ struct forward {
     struct io_dial *dial;
     struct monitor_call *call;
     struct ssh_mark asked;     /* position of our channel open request in the outgoing stream */
-    unsigned waits;            /* how often open_timeout has expired, to limit its extensions */
+    unsigned waits;            /* number of times that open_timeout has expired */
     struct timer open_timeout; /* limits the wait for the target client to open the channel */
     size_t tries;              /* number of the endpoint's clients not yet tried */
     struct splice *splice;
@@ -99,8 +99,8 @@ static void stop_trying(struct forward *f)
     timer_stop(f->hub->env->timers, &f->open_timeout);
 }
 
-/* Our channel open request has timed out. Return true to wait longer because the target client's
- * link is slow but still moving: the request or its reply may be queued after other data. */
+/* The target client has not answered our channel open request in time. Return true to wait longer
+ * if its link is slow but delivers data: the request or reply may be queued after that data. */
 static bool is_delayed(struct forward *f)
 {
     const struct ssh_session *s = f->sides[FAR].client_conn->session;
@@ -161,8 +161,8 @@ static void count(struct forward *f)
             f->sides[i].client_conn->active_ns = f->active_ns;
 }
 
-/* Return the client that this forward is charged to: the initiator, or the target if the initiator
- * is a plain socket. */
+/* Return the client whose limits this forward counts towards: the initiator, or the target if the
+ * initiator is a plain socket. */
 static struct client_conn *holder(const struct forward *f)
 {
     return f->sides[f->sides[NEAR].client_conn ? NEAR : FAR].client_conn;
@@ -249,7 +249,7 @@ static void make_splice(struct forward *f, struct tenant *near, struct tenant *f
 
 static void set_failure(struct endpoint *e, const char *why)
 {
-    must(e); /* called only when the target is a client, which implies an endpoint */
+    must(e); /* the target is an SSH client here, so there is always a tunnel endpoint */
     free(e->failure);
     e->failure = why ? mem_strdup(why) : NULL;
     e->failed_s = why ? hub_now_s(e->hub) : 0;
@@ -454,7 +454,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 static void on_dial_failed(void *arg, enum rc rc, const char *why)
 {
     struct forward *f = arg;
-    bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* a real service may still be listening */
+    bool unknown = rc == RC_TIMEOUT || rc == RC_NO_FDS; /* unknown whether a real service listens */
     f->dial = NULL;
     if (rc == RC_PERMISSION || (address_host_is_localhost(f->addr.name) && !unknown))
         ask_endpoint(f);

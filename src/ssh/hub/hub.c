@@ -77,9 +77,9 @@ static struct slice host_key(const void *signer, size_t number)
     return signer_key(signer, number);
 }
 
-/* Apply HostKeyAlgorithms if it matches a loaded host key. Parsing the configuration cannot check
- * this: the signing process loads the host keys only at startup, so they may differ from those that
- * HostKey names now. */
+/* Apply HostKeyAlgorithms, unless it allows none of the loaded host keys. The configuration parser
+ * cannot check this. The signer process loads the host keys only at startup, so they may differ
+ * from those that HostKey names now. */
 static enum rc take_host_key_algorithms(struct hub *hub, struct err *err)
 {
     enum rc rc = sshconf_check_host_keys(hub->config.server, host_key, hub->signer, err);
@@ -392,9 +392,11 @@ static void close_all(struct process *p)
                                "the hub is shutting down");
     io_loop_drain(hub->loop, IO_DRAIN_MS);
     io_loop_close_conns(hub->loop);
-    while (!work_is_done(hub)) /* a worker thread may still use an account */
+    /* Wait for the accounts' jobs, because a worker thread may still be using an account. */
+    while (!work_is_done(hub))
         io_loop_run_until(hub->loop, RESTORE_MS, work_is_done, hub);
-    /* the event loop has stopped, so the enrolment's callback will never drop this reference */
+    /* An enrolment in progress holds a reference to its client. Drop it here: the event loop has
+     * stopped, so the enrolment's callback will never run. */
     if (hub->enrolling)
         client_conn_unref(hub->enrolling);
     names_close(hub->names);
@@ -451,7 +453,8 @@ static int finish(struct process *p)
 
 /* ---- Daemon callbacks ---- */
 
-/* Go into the background and fork the privileged helpers, which must not inherit the event loop. */
+/* Go into the background and fork the privileged helper processes. This runs before the event loop
+ * is created, because the helpers must not inherit it. */
 static enum rc prepare(void *arg, struct err *err)
 {
     struct process *p = arg;

@@ -8,7 +8,7 @@ static void ask_hub(struct hub_inquiry *q, bool hub_is_expected)
     struct sshconf_server_args *args = &q->opt.args;
     struct err err = {0};
     enum rc rc = hub_admin_settings(q->opt.control, &q->opt.arena, &q->running, &err);
-    /* RC_INVALID: the hub is too old for this request */
+    /* RC_INVALID means that a hub is running, but its version is too old for this request. */
     q->hub_runs = rc == RC_OK || rc == RC_INVALID;
     if (!q->hub_runs)
         (void)hub_options_use_enrolled(&q->opt);

@@ -15,7 +15,8 @@
 
 #define PICK_FIRST 49152 /* start of the dynamic port range (RFC 6335 section 6) */
 #define PICKS_MAX  64
-/* how often to extend the wait for a conflicting session's keepalive reply */
+/* Maximum number of times to extend the wait for a keepalive reply from the session that already
+ * has the requested address. */
 #define WAITS_MAX 3u
 /* when a session closes, this many of its forwards are cleaned up at once, and the rest in a
  * background job */
@@ -27,9 +28,9 @@ struct pending_listen {
     struct client_conn *client_conn;
     struct address asked;
     unsigned picks; /* number of ports tried for a request with port 0 */
-    /* the endpoint requested, held while its port or socket is being bound */
+    /* the requested endpoint; we hold a reference while its port or socket is being bound */
     struct endpoint *endpoint;
-    /* the session that has the address, while we test whether it is alive */
+    /* the session that already listens on the address; set while we test whether it is alive */
     struct client_conn *holder;
     struct timer timer;
     /* set only if the hub stopped a granted forward and is now trying to restore it */
@@ -206,9 +207,9 @@ static void pick(struct pending_listen *w)
     w->asked.port = name.port;
 }
 
-/* Return the existing forward that conflicts with this request, or NULL. One session may forward a
- * real port once per bind address. If the hub binds no real port, the session may forward it twice:
- * for 127.0.0.1 and for ::1. */
+/* Return the existing remote forward that conflicts with this request, or NULL. A session may
+ * forward the same port more than once. If the hub binds a real port, the limit is once per bind
+ * address. If it binds none, the limit is twice: for 127.0.0.1 and for ::1. */
 static const struct claim *rival_of(const struct endpoint *e, const struct pending_listen *w,
                                     const struct permit_listening *l)
 {
@@ -240,8 +241,9 @@ static enum rc prepare(struct pending_listen *w, struct endpoint *e,
         release_endpoint(w);
         e = w->endpoint = e ? e : endpoint_new(cc->tenant, &l->name);
         e->refs++;
-        /* Bind a Unix socket again, because its file may be gone. With sshd, users must delete the
-         * old socket file before they reconnect, so they often do that here too. */
+        /* If no session serves this Unix socket, close it so that publish() binds it again. Its
+         * file may be gone: sshd requires users to delete the old socket file before they
+         * reconnect, so they often do that here too. */
         if (l->name.is_path && list_empty(&e->claims))
             unpublish(e);
     }
@@ -270,8 +272,8 @@ static bool try_listen_at_port(struct pending_listen *w)
         refuse_listen(w, l.verdict.text, HUB_RETRY_MS);
         return true;
     }
-    /* In strict OpenSSH mode, endpoints have no owners; bind(2) alone decides whether the address
-     * is free. */
+    /* With --strict-openssh, endpoints have no owners; bind(2) alone decides whether the address is
+     * free. */
     struct endpoint *e = cc->hub->permit.strict ? w->endpoint : endpoint_of(l.held);
     const struct claim *rival = e ? rival_of(e, w, &l) : NULL;
     enum rc rc = rival ? RC_EXISTS : prepare(w, e, &l, &err);
@@ -304,15 +306,16 @@ static void on_timer(struct timer *t)
     struct pending_listen *w = CONTAINER_OF(t, struct pending_listen, timer);
     if (!w->holder)
         try_listen(w);
-    /* the session's link is slow, so its keepalive timeout is still running */
     else if (timer_active(&w->holder->probe_timer) && w->waits++ < WAITS_MAX)
+        /* The session that has the address may still answer our keepalive, so wait longer. Its
+         * timeout is longer on a slow link. */
         env_after(w->holder->hub->env, t, (uint64_t)HUB_PROBE_MS * NS_PER_MS);
     else if (!w->holder->ending)
         refuse_as_held(w, w->holder);
 }
 
-/* If the hub has stopped this session's forward for `asked` and is trying to restore it, give up.
- * Return a reference to the forward's endpoint, or NULL if there is no such forward. */
+/* If the hub has stopped this session's remote forward for `asked`, cancel the attempts to restore
+ * it. Return a reference to the forward's endpoint, or NULL if there is no such forward. */
 static struct endpoint *forget_withdrawn(struct client_conn *cc, const struct address *asked)
 {
     list_each (item, &cc->withdrawn) {
@@ -472,13 +475,15 @@ void listen_release(struct endpoint *e, const char *why)
 static void on_republish(struct timer *t)
 {
     struct endpoint *e = CONTAINER_OF(t, struct endpoint, republish);
-    /* with no session connected, the port is bound at the owner's next request */
+    /* Retry the failed bind only if a session serves the endpoint. If none does, the owner's next
+     * request binds the port. */
     if (!list_empty(&e->claims))
         (void)listen_review(e);
 }
 
-/* Authorize the endpoint again and update its real port or socket. Return false if the key may no
- * longer listen there; the key then still owns the endpoint's name. */
+/* Check again that this login may listen on the endpoint, and update the endpoint's real port or
+ * socket. Return false if listening is no longer allowed. Even then, the key remains the endpoint's
+ * owner. */
 static bool review(struct endpoint *e, const struct permit_login *login,
                    struct sshconf_connection from, const struct address *asked,
                    struct permit_listening *l)
@@ -542,8 +547,8 @@ bool listen_review(struct endpoint *e)
 {
     char headline[PERMIT_TEXT_MAX];
     struct permit_listening l;
-    /* Skip an endpoint that was never granted. In strict OpenSSH mode skip all: as in sshd, a
-     * granted forward lasts as long as its session. */
+    /* Skip an endpoint for which no forward was ever granted. With --strict-openssh, skip every
+     * endpoint: as in sshd, a granted forward lasts as long as its session. */
     if (e->line.n == 0 || e->hub->permit.strict)
         return false;
     timer_stop(e->hub->env->timers, &e->republish);

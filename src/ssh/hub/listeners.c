@@ -16,7 +16,9 @@ struct hub_listener {
     struct hub *hub;
     struct io_address address;
     struct io_listener *listener;
-    struct buf only; /* NUL-terminated local addresses to accept; empty means all */
+    /* Accept only connections to these local addresses, each a NUL-terminated string. If empty,
+     * accept all. */
+    struct buf only;
     bool begun;
 };
 
@@ -56,7 +58,7 @@ static void complain(struct hub *hub, const struct io_address *a, const struct e
 {
     HUB_ERROR(&hub->log, "Bind to port %u on %s failed: %s%s", a->port, a->host,
               err->rc == RC_ADDR_IN_USE ? "Address already in use: " : "", err->text);
-    /* do not retry "::" on a machine without IPv6 */
+    /* Remember the address for a later retry, unless it is "::" and the machine has no IPv6. */
     if (err->rc != RC_INVALID || strcmp(a->host, "::") != 0)
         add_unbound(hub, (struct unbound){.address = *a, .why = *err});
 }
@@ -186,7 +188,8 @@ static void want_all(struct hub *hub, const struct sshconf_listen *l, struct lis
     char where[SSHCONF_WHERE_MAX];
     struct addrinfo hints = {.ai_family = hub_family(hub), .ai_socktype = SOCK_STREAM};
     struct addrinfo *all;
-    int error = getaddrinfo(l->host, "0", &hints, &all); /* glibc accepts "*" only with a port */
+    /* Pass the dummy port "0", because glibc accepts the host "*" only together with a port. */
+    int error = getaddrinfo(l->host, "0", &hints, &all);
     if (error) {
         HUB_ERROR(&hub->log, "%s: bad addr or host: %s (%s)", sshconf_where(l->at, where), l->host,
                   gai_strerror(error));

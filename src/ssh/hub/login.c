@@ -251,8 +251,8 @@ static void log_reason(struct client_conn *cc, const char *fingerprint, const ch
                  cc->from.name, cc->from.port, fingerprint, why);
 }
 
-/* Log why the login failed. Clients try all their keys in turn, so these reasons are logged only
- * when the connection closes without a successful attempt. */
+/* Log why the login failed. A refused key is normal, because clients try their keys one by one. So
+ * this function runs only when the connection closes without a successful attempt. */
 static void log_reasons(struct client_conn *cc, enum rc rc)
 {
     AUTO(arena_fini) struct arena arena = {0};
@@ -305,8 +305,8 @@ static void conclude_review(struct check *c)
     enum rc rc = c->rc;
     struct err err = {0};
     cc->reviews--;
-    /* Set this even for a closed session: its forwarded connections may still be delivering data,
-     * and must be cut. */
+    /* Set `revoked` even if the session is already closing. Its forwarded connections may still be
+     * delivering data, and the hub must abort them. */
     cc->revoked = cc->revoked || rc != RC_OK;
     if (cc->ending)
         return;
@@ -320,8 +320,8 @@ static void conclude_review(struct check *c)
         return;
     }
     client_conn_denied(cc, "A session's key is no longer authorized.", NULL, c->refusal.why.text);
-    /* If an enrolled key is missing, tell the client that it was revoked. The hub may see the key
-     * disappear from the enrolment file before `moat hub revoke` reports the revocation. */
+    /* If an enrolled key is missing, tell the client that it was revoked. The hub may notice that
+     * the key has left the enrolment file before `moat hub revoke` notifies the hub. */
     const char *absent = cc->login.is_enrolled ? "it was revoked" : "it was removed";
     client_conn_disconnect(cc, SSH_REASON_NOT_ALLOWED, "this key is no longer authorized: %s",
                            hub_now_s(cc->hub) >= cc->login.until_s ? "it has expired"

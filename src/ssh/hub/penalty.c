@@ -43,8 +43,8 @@ struct penalties *penalties_new(struct rng *rng)
     return p;
 }
 
-/* Forget penalized source addresses, starting with the one whose last offence is oldest. Stop at
- * the first unexpired penalty once at most `keep` sources remain. */
+/* Forget penalized source addresses, starting with the one whose last offence is oldest. Continue
+ * while more than `keep` addresses remain, or while the next address's penalty has expired. */
 static void forgive(struct penalties *p, struct family *f, uint32_t keep, uint64_t now_ns)
 {
     list_each (link, &f->sources) {

@@ -32,9 +32,10 @@ static const char *limit_passed(const struct preauth *l, const struct preauth_sl
     return l->n > l->limits.all ? "MaxStartups" : NULL;
 }
 
-/* While MaxStartups or PerSourceMaxStartups is exceeded, close the unauthenticated connections
- * whose clients have missed their deadline. Consider only source addresses with at least `share`
- * connections. Return true if a connection was spared only because it still has time. */
+/* While MaxStartups or PerSourceMaxStartups is exceeded, close the unauthenticated connections that
+ * have missed the deadline for their next login step. Consider only source addresses with at least
+ * `share` connections. Return true if a connection was kept only because its deadline has not
+ * passed yet. */
 static bool sweep(struct preauth *l, uint32_t share)
 {
     uint64_t now_ns = env_now_ns(l->env);

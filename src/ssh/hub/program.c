@@ -13,7 +13,7 @@
 struct session_channel {
     struct layer layer;
     struct list link;
-    /* not reference-counted, because the SSH session closes this channel before it is freed */
+    /* holds no reference: the SSH session closes this channel before the client_conn is freed */
     struct client_conn *client_conn;
     struct ssh_channel *channel;
     struct buf output;

@@ -120,9 +120,9 @@ static bool is_in_use(const struct endpoint *e, const char *host)
     return rc == RC_ADDR_IN_USE;
 }
 
-/* Bind the port on the addresses in `l`. As in sshd, it is enough if either IPv4 or IPv6 succeeds.
- * But if the other one fails because a program already uses the port, fail too: the endpoint would
- * receive some of that program's connections. Strict OpenSSH mode omits that check. */
+/* Bind the port on the addresses in `l`. As in sshd, one successful bind (IPv4 or IPv6) is enough.
+ * But fail if another program already uses the port on either address, because the endpoint would
+ * receive some connections meant for that program. --strict-openssh disables this check. */
 static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, struct err *err)
 {
     struct err why = {0};
@@ -140,7 +140,8 @@ static enum rc bind_ports(struct endpoint *e, const struct permit_listening *l, 
     for (size_t i = 0; i < l->bind_count; i++) {
         enum rc rc = bind_port(e, l->binds[i], &why);
         if (rc == RC_ADDR_IN_USE && !e->hub->permit.strict) {
-            if (e->publication->n_bindings > before) /* undo the other family's bind */
+            /* If the first address (IPv4 or IPv6) was just bound, unbind it. */
+            if (e->publication->n_bindings > before)
                 binding_free(CONTAINER_OF(e->publication->bindings.prev, struct binding, link));
             return err_set(err, RC_ADDR_IN_USE,
                            "bind [%s]:%u: Address already in use; choose another port", l->binds[i],
@@ -168,8 +169,8 @@ static void on_bound(void *arg, int fd, const struct err *err)
     if (err->rc == RC_OK &&
         io_listener_adopt(e->hub->loop, &opt, fd, &b->listener, &p->failure) != RC_OK)
         monitor_unbind(e->hub->monitor, e->is.name.name);
-    /* If the endpoint is new (e->line is empty), the client's request is still waiting, and reports
-     * the error itself. */
+    /* Report a failed bind, unless the endpoint is new (e->line is empty). For a new endpoint, the
+     * client's listen request is still pending, and its handler reports the error. */
     if (p->failure.rc != RC_OK && e->line.n > 0)
         publish_report(e, p->failure.text);
 }
@@ -208,7 +209,8 @@ enum rc publish(struct endpoint *e, const struct permit_listening *listening,
     enum rc rc = is_path ? bind_socket(e, rules, from, err) : bind_ports(e, listening, err);
     if (rc == RC_OK || rc == RC_AGAIN)
         return rc;
-    if (!is_path) /* keep the addresses that other forwards of this port use */
+    /* The bind failed. Unbind the port's addresses, except those that other forwards use. */
+    if (!is_path)
         trim(e, NULL);
     if (is_path || e->publication->n_bindings == 0)
         unpublish(e);

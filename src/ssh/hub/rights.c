@@ -1,6 +1,5 @@
-/* Answers a client that asks which forwards its key is allowed (ssh/proto/rights.h). The answers
- * come from the functions that authorize real forwards, and reveal no more than a real request
- * would. */
+/* Answers a client that asks which forwards its key may use (ssh/proto/rights.h). The answers come
+ * from the functions that authorize real forwards, and reveal no more than a real request would. */
 #include "ssh/proto/rights.h"
 
 #include "core/base/mem.h"

@@ -198,9 +198,9 @@ static enum rc layer_emit(struct layer *l, struct buf *out, size_t max)
     struct client_conn *cc = CONTAINER_OF(l, struct client_conn, layer);
     size_t before = out->n;
     enum rc rc = session_layer_of(l)->ops->emit(session_layer_of(l), out, max);
-    /* Under MaxStartups pressure, the hub drops clients that stall before login. After the key
-     * exchange, each reply from the hub gives the client more time. The client cannot prolong this
-     * forever, because the number of replies before login is limited. */
+    /* When MaxStartups is exceeded, the hub drops clients that stall before login. After the key
+     * exchange, extend the client's deadline whenever the hub sends it a reply. The client cannot
+     * do this forever, because the number of replies before login is limited. */
     if (!cc->ready && out->n > before && ssh_session_facts(cc->session)->id.n > 0)
         preauth_step(&cc->hub->preauth, &cc->slot);
     return rc;

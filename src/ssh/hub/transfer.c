@@ -1,7 +1,10 @@
-/* Decides whether a tunnel endpoint is transferred to another key of the same account. The new key
- * must be entitled: its authorized_keys line names the endpoint, or its certificate has the same CA
- * and key ID as the owner's. The old owner must no longer be authorized; update.c computes that in
- * advance, because authorizing a key can be slow. */
+/* Decides whether a tunnel endpoint is transferred to another key of the same account. Both
+ * conditions must hold:
+ *
+ * - The new key's authorized_keys line names the endpoint, or its certificate has the same CA and
+ *   key ID as the old owner's.
+ * - The old owner is no longer authorized. update.c computes this in advance, because authorizing a
+ *   key can be slow. */
 #include "core/base/mem.h"
 #include "ssh/hub/inner.h"
 #include "ssh/proto/cert.h"
@@ -23,9 +26,10 @@ bool transfer_approve(const struct client_conn *cc, const struct permit_listenin
     if (!e || !list_empty(&e->claims) || e->version != cc->account->version ||
         hub_now_s(cc->hub) < e->until_s)
         return false;
-    /* If the owner's certificate has merely expired, it is not enough that the same authorized_keys
-     * line admits the new key and names the endpoint. A fleet shares one cert-authority line, so
-     * any device could take the port of one that renews late. */
+    /* Normally, a key may take over an endpoint that its authorized_keys line names. This does not
+     * apply if the owner's certificate has only expired and both keys use the same line. Many
+     * devices share one cert-authority line, so any of them could take the port of a device that
+     * renews its certificate late. */
     bool has_expired = e->until_s > 0;
     bool is_named = l->invites && !(has_expired && sshconf_at_eq(e->is.at, cc->login.at));
     if (!(is_named || is_same_device(e, cc)) ||

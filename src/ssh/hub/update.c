@@ -4,14 +4,15 @@
 #include "ssh/hub/inner.h"
 #include "ssh/proto/cert.h"
 
-/* If the account's files change again during an update, the update spends at most this long on
- * rechecking endpoints. The new change may remove a key, so it must not wait long. */
+/* If the account's files change again during an update, the running update stops rechecking
+ * endpoints after this long. The next update must start soon, because the new change may remove a
+ * key. */
 #define ENDPOINTS_MS 1000u
 
 enum stage { TO_PARSE, TO_INSTALL, NOTES, SESSIONS, ENDPOINTS, FINISHED };
 
-/* The authorization result for an endpoint's disconnected owner. It is cached, because consecutive
- * endpoints usually have the same owner. */
+/* The result of authorizing an endpoint's owner while that owner is not connected. It is cached,
+ * because consecutive endpoints usually have the same owner. */
 struct absence {
     struct buf question; /* cache key: all inputs of the authorization */
     struct buf line;     /* the endpoint's saved record, in the format of names.h */

@@ -26,7 +26,8 @@ static enum rc find_groups(struct permit_account *a, const struct os_account *fo
     for (size_t i = 0; i < a->n_groups; i++) {
         AUTO(mem_free_at) char *name = NULL;
         enum rc rc = os_group_name(gids[i], &name);
-        if (rc != RC_OK && rc != RC_NOT_FOUND) /* fail closed: the group might be in DenyGroups */
+        /* Fail if the lookup fails, because the unknown group might be in DenyGroups. */
+        if (rc != RC_OK && rc != RC_NOT_FOUND)
             return err_set(err, rc, "cannot look up group %u of %s: %s", gids[i], a->name,
                            strerrordesc_np(errno));
         names[i] = arena_string(&a->arena, slice_str(name ? name : ""));

@@ -19,9 +19,9 @@ static struct slice without(struct slice prefix, struct slice s)
     return slice_has_prefix(s, prefix) ? slice_skip(s, prefix.n) : s;
 }
 
-/* Return true if an `owners` rule in the policy might let this account grant access to this key.
- * The full check happens when that key opens a channel, because only then are the endpoint and the
- * key's account known. */
+/* Return true if an `owners` rule in the policy might let `account` admit `key` with the allow=
+ * command. The full check happens when `key` opens a channel, because only then are the endpoint
+ * and the key's account known. */
 static bool may_name(const struct permit_policy *policy, const char *account, const char *key)
 {
     for (const struct permit_rule *r = policy->rules[PERMIT_OWNERS]; r; r = r->next)

@@ -44,9 +44,9 @@ static uint64_t digest_target(const struct permit_survey_target *p)
     return fnv_add(fnv_add(h, p->held), p->is.published);
 }
 
-/* Add to hash `h` the account `other`, which has a connection to or from account number `own`. If
- * both accounts have the same key lines, hash "/self" or "/twin" instead of the name, so that
- * equivalent accounts get equal hashes. */
+/* Mix the name of account `other` into hash `h`. `other` may connect to, or be reached from, the
+ * account with index `own`. If both accounts have the same key lines, hash "/self" or "/twin"
+ * instead of the name, so that equivalent accounts get equal hashes. */
 static uint64_t add_other(const struct permit_equivalents *t, uint64_t h, size_t own,
                           const char *other)
 {

@@ -137,8 +137,8 @@ static void sort_lines(struct permit_keys *k, struct permit_file *f)
     qsort(f->sorted, f->n_lines, sizeof(void *), compare_lines);
 }
 
-/* Warn if a key's second line is shadowed by its first. An administrator who adds a stricter line
- * but keeps the old one has not restricted the key. */
+/* Warn if a key has two lines and the first makes the second ineffective. An administrator who adds
+ * a stricter line but keeps the old one has not restricted the key. */
 static void review_repeat(struct permit_keys *k, const struct permit_file *f,
                           const struct permit_line *first, const struct permit_line *second)
 {

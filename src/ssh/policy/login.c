@@ -46,9 +46,9 @@ static const char *keep_shown(struct trial *t, struct slice text)
     return trial_strdup(t, slice_str(shown));
 }
 
-/* Match the client's address without its IPv6 zone. sshd compares a link-local address including
- * the zone, so fe80::/10 never matches. For deny lists and negated patterns, moat also tests the
- * bare address. */
+/* Match the client's address without its IPv6 zone (such as %eth0). sshd includes the zone when it
+ * compares a link-local address, so the pattern fe80::/10 never matches in sshd. For deny lists and
+ * negated patterns, moat also tests the address without the zone. */
 static enum ssh_match match_without_zone(const struct trial *t, struct slice patterns)
 {
     char bare[IP_TEXT_MAX];
@@ -338,8 +338,8 @@ static bool certificate_agrees(struct trial *t, struct sshconf_at at, enum permi
     }
     o->no_port_forwarding = o->no_port_forwarding || !has_extension(cert, "permit-port-forwarding");
     o->no_pty = o->no_pty || !has_extension(cert, "permit-pty");
+    /* A TrustedUserCAKeys line cannot have options, so the certificate alone decides. */
     o->no_touch_required =
-        /* TrustedUserCAKeys lines have no options */
         (o->no_touch_required || role == PERMIT_CAS) && has_extension(cert, "no-touch-required");
     return true;
 }

@@ -143,7 +143,8 @@ const struct permit_rule *permit_match_section(const struct permit_rule *first, 
 
 bool permit_match_login(const struct permit_rule *r, const struct permit_login *login)
 {
-    if (login->is_enrolled && !r->to_key) /* only rules that name a key apply to enrolled keys */
+    /* A rule applies to an enrolled key only if its "to" field names a key. */
+    if (login->is_enrolled && !r->to_key)
         return false;
     return permit_rule_is_for(r, login->account, login->fingerprint) ||
            permit_rule_is_for(r, login->account, login->ca_fingerprint);

@@ -1,7 +1,10 @@
 /* Authorizes local forwards (ssh/policy/reach.h). An address such as localhost:8001 can mean a real
- * service, and also a tunnel endpoint (a remote forward) in each account. First, the configuration
- * files alone decide whether the key may reach the real service. Then the best endpoint that the
- * key may use is chosen. The result never reveals an endpoint that the key may not use. */
+ * service (a program that listens there). It can also mean a tunnel endpoint (a client's remote
+ * forward), and each account can have one with that name.
+ *
+ * First, the configuration files alone decide whether the key may reach the real service. Then the
+ * best endpoint that the key may use is chosen. The result never reveals an endpoint that the key
+ * may not use. */
 #include "ssh/policy/gate.h"
 
 #include <stdio.h>
@@ -13,7 +16,7 @@ enum claim {
     CLAIM_NONE,
     CLAIM_ALLOWED,      /* the endpoint's owner sent allow= for this key */
     CLAIM_COVERED_AFAR, /* a wildcard grant; the endpoint is in another account */
-    CLAIM_NAMED_AFAR,   /* permitopen names a port that another account has published */
+    CLAIM_NAMED_AFAR,   /* permitopen names a real port bound for another account's endpoint */
     CLAIM_COVERED,      /* a wildcard grant; the endpoint is in the key's account */
     CLAIM_INVITED,      /* the owner's permitlisten names the endpoint */
     CLAIM_NAMED,        /* permitopen, or a grant without an account, names the address */
@@ -37,9 +40,9 @@ struct search {
     bool is_device; /* the port is reserved for an enrolled device of this account */
 };
 
-/* Find the policy grant that best matches this login and address. With for_endpoint, search the
- * grants of the form ACCOUNT/ADDRESS whose ACCOUNT matches `account` (NULL matches all). Otherwise
- * search the grants for a plain ADDRESS. */
+/* Find the rule in the policy's `grants` that best matches this login and address. If for_endpoint
+ * is true, search the grants of the form ACCOUNT/ADDRESS whose ACCOUNT matches `account` (NULL
+ * matches all). If it is false, search the grants that have only an ADDRESS. */
 static struct grant find_grant(const struct search *s, bool for_endpoint, const char *account)
 {
     struct grant best = {0};
@@ -79,8 +82,9 @@ static void narrow(const struct sshconf_permits *list, struct address *target)
     *target = agreed;
 }
 
-/* Determine the key's permission for the real service. Record as the deciding rule the line that
- * grants the permission, or the key's own line if none does. */
+/* Return whether the key may connect to the real service (not a tunnel endpoint) at this address.
+ * Also record which configuration line decided this: the line that gives the permission, or the
+ * key's own line if none does. */
 static enum permit_fit find_real_right(const struct search *s, struct address *target)
 {
     const struct permit_gate *g = &s->gate;
@@ -94,8 +98,8 @@ static enum permit_fit find_real_right(const struct search *s, struct address *t
     if (g->login->options.open.n == 0 && g->by_ceiling.fit != PERMIT_MISSES &&
         !permit_gate_is_one_way(g)) {
         permit_gate_cite(g, g->ceiling_at, "%s %s", g->keyword, g->by_ceiling.text);
-        /* Treat even an exact PermitOpen entry as a wildcard match, so that it never grants access
-         * to a tunnel endpoint. */
+        /* Report a wildcard match even if the PermitOpen entry is exact. An exact match would also
+         * grant access to a tunnel endpoint, which PermitOpen must never do. */
         return PERMIT_COVERS;
     }
     permit_gate_cite_key(g);
@@ -117,9 +121,9 @@ static const struct permit_rule *find_consent(const struct search *s,
     return r;
 }
 
-/* A tunnel endpoint that its owner's permitlisten names is open to all unrestricted keys of the
- * account. Return true if this key is such a key. An enrolled device's port is the exception: only
- * explicit rules make it reachable. */
+/* If the permitlisten option of an endpoint's owner names the endpoint, all unrestricted keys of
+ * the account may connect to it. Return true if this login has such a key. Return false for an
+ * enrolled device's port, which only explicit rules make reachable. */
 static bool may_be_invited(const struct search *s)
 {
     const struct sshconf_key_options *o = &s->gate.login->options;
@@ -158,8 +162,9 @@ static void lead_to(const struct search *s, struct candidate c, const struct per
 {
     const struct permit_gate *g = &s->gate;
     bool invited = e->invites && strcmp(e->account, g->login->account) == 0;
-    /* A real service takes precedence, unless the key owns the endpoint or a rule explicitly names
-     * the address as an endpoint. */
+    /* By default, the hub tries a real service at the address before the tunnel endpoint. Skip the
+     * real service if the key owns the endpoint, or if a rule explicitly names the address as an
+     * endpoint. */
     if (c.claim >= CLAIM_GRANTED || invited)
         out->dials = false;
     if (c.rule)
@@ -256,7 +261,8 @@ static bool sshd_opens(const struct permit_gate *g)
         g->login->fingerprint, g->shown, g->asked.is_path ? "*:*" : g->shown, permit_gate_file(g));
 }
 
-/* Decide the request when the key may not reach any existing endpoint with this name. */
+/* Decide the request when no tunnel endpoint with this name exists, or the key may reach none of
+ * them. */
 static void lead_past_endpoints(const struct search *s, struct permit_opening *out)
 {
     const struct permit_gate *g = &s->gate;
@@ -300,8 +306,8 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
     narrow(&login->rules.permit_open, &out->target);
     s.awaited = find_grant(&s, true, NULL);
     s.is_device = hub->reserves && hub->reserves(hub->arg, login, &s.name);
-    /* Permission to reach an enrolled device does not extend to other services on the same port
-     * number. */
+    /* If an enrolled key asks for an enrolled device's port, it may reach only that device. It may
+     * not reach another service that has the same port number. */
     bool means_device = login->is_enrolled && s.is_device;
     out->dials = s.real != PERMIT_MISSES && !means_device;
     out->skips_published = s.real == PERMIT_COVERS;
@@ -316,7 +322,8 @@ void permit_open(const struct permit_hub *hub, const struct permit_login *login,
         }
         published = published || e->published;
     }
-    /* Do not dial a published port: the listener there is the hub itself, not a real service. */
+    /* If the hub has bound this port for a tunnel endpoint, do not connect to it as a real service:
+     * the hub would connect to itself. */
     if (published && (out->endpoint || out->skips_published))
         out->dials = false;
     if (out->endpoint) {

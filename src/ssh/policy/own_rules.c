@@ -55,8 +55,8 @@ static bool intersect(const struct address *pattern, struct address *entry)
 }
 
 /* Add a rule's address to the output. For a wildcard rule, also add the matching entries of
- * PermitOpen or PermitListen. Those settings may leave only a few usable addresses, which a client
- * could not guess. */
+ * PermitOpen or PermitListen. These settings may limit the wildcard to a few addresses, and the
+ * client has no other way to learn them. */
 static void add_rule(struct page *p, bool listens, const struct address *addr, const char *account)
 {
     const struct sshconf_permits *ceiling = ceiling_of(p->rules, listens, addr->is_path);

@@ -29,7 +29,9 @@ static void review_rule(struct permit_survey *s, enum permit_section section,
         if (!works && (limits || permit_match_login(r, l)))
             works = !literal || permit_survey_reaches(s, k, addr, &v) || v.allowed;
         else if (l->options.cert_authority && r->to_key)
-            works = true; /* the rule's key may log in with a certificate from this CA */
+            /* The key that the rule names might log in with a certificate from this CA, so assume
+             * that the rule has an effect. */
+            works = true;
     }
     if (!has_account || !works)
         sshconf_note(&s->notes, SSHCONF_WARNING, r->at, "\"%s\" has no effect: %s", r->text,
@@ -120,7 +122,7 @@ static void review_invitation(struct permit_survey *s, const struct permit_surve
     note_invited(s, addr, &names);
 }
 
-/* Return true if this refusal was already reported when the key file was parsed. */
+/* Return true if the key file's parser has already reported why this key cannot log in. */
 static bool is_noted(const struct permit_survey *s, const struct permit_survey_key *key)
 {
     static const char *const causes[] = {"RequiredRSASize", "comes first"};

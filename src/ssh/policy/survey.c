@@ -180,8 +180,8 @@ void permit_survey_add_held(struct permit_survey *s, const struct permit_endpoin
         p->is.allowed = memcpy(arena_alloc(&s->arena, size), e->allowed, size);
 }
 
-/* Return true if the endpoint's owner may no longer listen there, so that the hub would transfer
- * the endpoint to a key whose line names it. */
+/* Return true if the endpoint's owner is no longer allowed to listen on it. The hub would then
+ * transfer the endpoint to a key whose authorized_keys line names it. */
 static bool has_lapsed(const struct permit_survey *s, const struct permit_endpoint *e,
                        const struct address *asked)
 {

@@ -9,7 +9,8 @@
 struct first_line {
     struct map_node node;
     char fingerprint[SSH_FINGERPRINT_MAX];
-    /* zero if no line admits the key, or if that depends on the client's address */
+    /* Location of that line. Zero if no line admits the key, or if the result depends on the
+     * client's address. */
     struct sshconf_at at;
 };
 

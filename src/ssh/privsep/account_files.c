@@ -17,7 +17,9 @@
 
 #define UNREST_LOOKS 3u /* read a file after this many polls even if it keeps changing */
 #define PAUSE_MS     20
-#define LARGE        (256u << 10) /* bytes; smaller key files are reread for every login */
+/* Key files of at least this total size, in bytes, are reread at login only if they have changed.
+ * Smaller ones are reread for every login. */
+#define LARGE (256u << 10)
 
 /* The state while calling stat(2) on a set of files to detect changes. `stamp` accumulates a hash
  * of their metadata. */
@@ -104,9 +106,10 @@ static bool stamp_within_budget(struct account_files *r, uint64_t *stamp)
     return is_complete;
 }
 
-/* Record `stamp`, the latest hash of the files' metadata. Return true if the files should be read:
- * they have changed and are now stable, or they keep changing. The hash is always computed before
- * the read, so no change is missed. */
+/* Record `stamp`, the latest hash of the files' metadata. Return true if the files should be read
+ * now: either they changed and have stayed the same since the last poll, or they changed in
+ * UNREST_LOOKS polls in a row. The hash is always computed before the read, so no change is
+ * missed. */
 static bool is_due(struct tracked_files *files, uint64_t stamp)
 {
     bool rests = stamp == files->stamp;
@@ -208,8 +211,8 @@ bool account_files_refresh(struct account_files *r, const char *name,
         found = old;
     }
     struct buf record = read_files(r, server);
-    /* A login does not wait for the files to be stable. If they have shrunk, they may be half
-     * written, so pause and read them again. */
+    /* For a login, the files are read at once, even if someone is still writing them. If they have
+     * shrunk, they may be half written, so pause and read them again. */
     if (record.n < r->files.read.record.n) {
         poll(NULL, 0, PAUSE_MS);
         replace(&record, read_files(r, server));
@@ -232,9 +235,9 @@ struct search {
     enum forwarder_search result;
 };
 
-/* Return true if the search for a key that may forward must stop. Also poll the account's files
- * here, because nothing else does so during the search, and removing a key must take effect
- * promptly. */
+/* Called during the search for a key of the account that is allowed port forwarding. Return true if
+ * the search must stop, because it was canceled or the account's files have changed. Nothing else
+ * polls these files during the search, and removing a key must take effect promptly. */
 static bool is_canceled(void *arg)
 {
     struct search *s = arg;

@@ -16,10 +16,11 @@
 #define SLOW_POLL_NS NS_PER_MS
 #define SLOW_POLLS   400u
 /* Resolving the paths of an account's key files can be expensive. Delay the account's next poll by
- * this multiple of the CPU time that it took. */
+ * this factor times the CPU time spent on resolving them. */
 #define PAUSE_FACTOR 4u
-/* A change to the key files restarts the search for a key that may forward. Give up after this many
- * consecutive restarts. */
+/* Before it opens a Unix socket for an account, this process searches the account's key files for a
+ * key that is allowed port forwarding. The search restarts if the files change. Give up after this
+ * many consecutive restarts. */
 #define RESTARTS_MAX 4u
 #define LAST_TASK_MS 2000 /* at shutdown, how long to wait for a running task */
 
@@ -30,7 +31,7 @@ enum need {
     NEED_POLL,  /* read the files if they have changed and are stable */
     NEED_CHECK, /* read the files unless they are large and unchanged */
     NEED_READ,
-    NEED_KEYS, /* search for a key that may forward */
+    NEED_KEYS, /* search the files for a key that is allowed port forwarding */
 };
 
 struct followed {
@@ -44,26 +45,28 @@ struct followed {
     bool busy;      /* the account's task is running, or its files are being sent */
     bool must_send; /* send the account to the hub even if nothing has changed */
     bool forgotten; /* drop the account as soon as it is not busy */
-    bool forwards;  /* cached result: some key may forward; cleared on any change */
-    /* Times, counted in polls (follow.polls): when the files were last read, until when polling
-     * runs on a thread, and until when polling is suspended. */
+    bool forwards;  /* cache: some key is allowed port forwarding; cleared on any change */
+    /* Values of the poll counter follow.polls. The files were last read at read_at. Polling runs on
+     * a thread until slow_until, and is suspended until paused_until. */
     uint64_t read_at, slow_until, paused_until;
     size_t sent; /* bytes of the account's files sent so far */
-    /* Requests from the hub that are waiting. next_lookups: account lookups that the next read of
-     * the files will answer. lookups: those that the current read will answer. sockets: requests to
-     * bind or connect a Unix socket. */
+    /* The hub's requests that are waiting:
+     *
+     * - next_lookups: account lookups that the next read of the files will answer.
+     * - lookups: account lookups that the current read will answer.
+     * - sockets: requests to bind or connect a Unix socket. */
     struct list next_lookups, lookups, sockets;
     struct list ready;
     unsigned restarts;
     /* number of lookups and of socket requests in the four lists above */
     unsigned n_lookups, n_sockets;
-    atomic_bool cancel; /* stops the running search for a key that may forward */
+    atomic_bool cancel; /* set to stop a running key search (NEED_KEYS) */
 
     /* While the task runs, its thread owns the following fields. */
     struct task task;
     enum need doing;
     struct sshconf_server *server;
-    struct sshconf_connection from; /* addresses of the first request in `sockets` */
+    struct sshconf_connection from; /* client and local address of the first request in `sockets` */
     struct account_files account_files;
     bool has_read, has_changed;
     enum forwarder_search search;
@@ -91,8 +94,8 @@ static void make_all_ready(struct followed *a, struct list *requests, const stru
         make_ready(a, request_of(link), err);
 }
 
-/* Fail the account's waiting requests. The account itself is freed only after follow_take_ready has
- * returned its last request. */
+/* Fail the account's waiting requests, and free the account. If some requests are still in
+ * a->ready, it is freed later, after follow_take_ready has returned the last one. */
 static void drop(struct followed *a)
 {
     struct err err = {0};
@@ -139,8 +142,8 @@ static void begin(struct followed *a, enum need need)
 }
 
 /* Start the account's next background task, if any. A task either reads the account's files or
- * searches them for a key that may forward. The two kinds alternate, so that neither starves the
- * other. */
+ * searches them for a key that is allowed port forwarding. The two kinds alternate, so that neither
+ * starves the other. */
 static void start_next_task(struct followed *a)
 {
     if (a->busy)
@@ -193,9 +196,10 @@ static bool is_same_way(const struct sshconf_connection *x, const struct sshconf
                   y->local_address ? y->local_address : "") == 0;
 }
 
-/* The search for a key that may forward has finished; answer the waiting Unix socket requests. If
- * it found a key, all requests proceed. Otherwise refuse only the requests whose connection has the
- * addresses that the search used. */
+/* Answer the waiting Unix socket requests after the search for a key that is allowed port
+ * forwarding. If the search found a key, all requests proceed. If not, refuse only the requests
+ * with the client and local address that the search used (a->from). The other requests need their
+ * own search. */
 static void answer_sockets(struct followed *a)
 {
     struct err err = {0};
@@ -209,9 +213,9 @@ static void answer_sockets(struct followed *a)
             make_ready(a, request_of(link), &err);
 }
 
-/* The key files changed during the search for a key that may forward, so the search must restart.
- * After too many restarts, fail the waiting Unix socket requests. Otherwise files that keep
- * changing would occupy a thread forever. */
+/* The key files changed during the search for a key that is allowed port forwarding, so the search
+ * must restart. After too many restarts, fail the waiting Unix socket requests. Without this limit,
+ * files that keep changing would occupy a thread forever. */
 static void count_restart(struct followed *a)
 {
     struct err err = {0};
@@ -395,9 +399,9 @@ void follow_poll(struct follow *f)
         read_config(f, false);
     list_each (link, &f->accounts) {
         struct followed *a = CONTAINER_OF(link, struct followed, link);
-        /* If a search for a key that may forward is running, schedule a poll of the files after it.
-         * Other tasks check the files themselves, but back-to-back searches could postpone polling
-         * forever. */
+        /* If a key search (NEED_KEYS) is running, schedule a poll of the account's files after it.
+         * Without this, one search after another could postpone polling forever. Other tasks check
+         * the files themselves. */
         if (a->busy && a->doing == NEED_KEYS && a->need == NEED_NOTHING)
             a->need = NEED_POLL;
         if (a->busy || a->forgotten || !a->account.name || f->polls < a->paused_until)
@@ -504,8 +508,8 @@ void follow_forget(struct follow *f, const char *name)
     start_next_task(a);
 }
 
-/* Defer a socket request until a search has found a key of the account that may forward. Without
- * this check, a compromised hub could simply request root's sockets. */
+/* Defer a Unix socket request until a search has found that the account has a key that is allowed
+ * port forwarding. Without this check, a compromised hub could simply request root's sockets. */
 bool follow_defers(struct follow *f, struct follow_request *request)
 {
     struct followed *a = find_followed(f, request->socket.account);

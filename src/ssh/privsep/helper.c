@@ -111,8 +111,8 @@ static void send_calls(struct helper *h)
     fd_watch_set_events(h->watch, h->out.n > 0 ? IO_READABLE | IO_WRITABLE : IO_READABLE);
 }
 
-/* The current message is the late response to a call that the helper had deferred. It starts with
- * that call's number. Strip the number, then unlink and return the call. */
+/* The message in h->in is the response to a call that the helper process had deferred. It starts
+ * with that call's number. Strip the number, then unlink and return the call. */
 static struct monitor_call *take_deferred(struct helper *h)
 {
     struct rd r = {.in = h->in.body};

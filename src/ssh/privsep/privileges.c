@@ -44,9 +44,9 @@ struct privileges privileges_choose(void)
     return (struct privileges){NOBODY, NOBODY};
 }
 
-/* Give the directory and its files to the hub's user, because the hub may have run as another user
- * before. Change only regular files that this previous user owns, because that user could have
- * added hard links to other users' files. */
+/* Change the owner of the directory and its files to the hub's user, because the hub may have run
+ * as another user before. Change only regular files that belong to the directory's previous owner.
+ * That user could have added hard links to other users' files. */
 static bool hand_over(const struct privileges *p, int dir)
 {
     struct stat before;
@@ -146,6 +146,7 @@ void privileges_return(void)
     if (getuid() != 0)
         return;
     must(act_as_user(0) && act_as_group(getgid()));
-    /* if this fails, so did setgroups in privileges_borrow, and there is nothing to undo */
+    /* Ignore errors. If this call fails, the setgroups call in privileges_borrow failed too, so
+     * there is nothing to undo. */
     (void)FOR_THREAD(setgroups, 0L, NULL);
 }

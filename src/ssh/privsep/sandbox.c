@@ -109,7 +109,8 @@ static void forbid_rings(void)
     step(&f, EQUALS, SYS_io_uring_setup, 1);
     step(&f, RETURN, SECCOMP_RET_ERRNO | ENOSYS, 0);
     step(&f, RETURN, SECCOMP_RET_ALLOW, 0);
-    (void)install(&f); /* if this fails, so will filter_calls, whose result is logged */
+    /* Ignore errors. If this fails, filter_calls fails too, and that failure is logged. */
+    (void)install(&f);
 }
 
 static bool filter_calls(enum process process)

@@ -147,8 +147,9 @@ static bool prove(const struct hostkeys *h, const char *algorithm, struct slice 
     return true;
 }
 
-/* Sign only inputs of the size of a SHA-256 hash, which all supported key exchanges use. The data
- * signed for a user login or a certificate is longer, so the hub cannot obtain such signatures. */
+/* Sign only inputs of the size of a SHA-256 hash; all supported key exchanges use that hash. The
+ * data signed for a user login or a certificate is longer, so a compromised hub cannot obtain such
+ * signatures. */
 static bool sign(const struct hostkeys *h, const struct message *m, struct buf *out)
 {
     struct rd r = {.in = m->body};

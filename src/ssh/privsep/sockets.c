@@ -223,9 +223,9 @@ int sockets_bind(struct sockets *s, const struct permit_account *a,
     return fd;
 }
 
-/* Return true if the hub or this helper created the listening socket that `fd` is connected to.
- * connect_path also compares inodes, but misses a socket whose file was renamed just after bind,
- * before its inode was recorded. */
+/* Return true if the hub or this privileged process created the listening socket that `fd` is
+ * connected to. connect_path also recognizes such sockets by their inodes. But that check misses a
+ * socket whose file was renamed just after bind, before its inode was recorded. */
 static bool leads_to_hub(const struct sockets *s, int fd)
 {
     struct ucred peer;
@@ -237,8 +237,8 @@ static int connect_path(const struct sockets *s, const char *path, struct inode 
 {
     bool isolates = !s->opt->args.strict;
     AUTO(fd_close_at) int file = resolve(s, path);
-    /* Report ENOTDIR as ENOENT. Otherwise a client could detect one of the hub's sockets by asking
-     * for SOCKET/x. */
+    /* Report ENOTDIR as ENOENT. The hub hides its own sockets from clients, but ENOTDIR for the
+     * path SOCKET/x would reveal that SOCKET exists. */
     if (file < 0)
         return fail(isolates && errno == ENOTDIR ? ENOENT : errno);
     struct inode inode = socket_at(file, "");

@@ -15,12 +15,13 @@
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
-/* link speed assumed until the peer has answered some checkpoints */
+/* link speed to assume until the peer has answered some checkpoints (keepalive requests) */
 #define SLOWEST_BYTES_PER_S 640u
-/* a data packet is never cut below this size to fit in a checkpoint */
+/* A data packet may be shortened so that the next checkpoint (keepalive request) is sent on time,
+ * but never below this size. */
 #define PACKET_MIN 1024u
-/* The number of bytes between checkpoints grows by 1/32 of the bytes that the peer has recently
- * confirmed. */
+/* On a fast link, checkpoints (keepalive requests) are sent further apart. The distance in bytes
+ * grows by 1/32 of the bytes that the peer has recently confirmed. */
 #define SPACING_SHARE 32u
 /* a send queue shorter than this does not delay a message noticeably */
 #define BACKLOG_MIN  4096u
@@ -64,10 +65,11 @@ static void on_checkpoint(void *arg, enum rc rc, struct slice body)
     a->confirmed = position;
 }
 
-/* Return how many checkpoints (keepalive requests sent between data) may be unanswered. Go's SSH
- * library stops reading when 16 requests are unanswered. During a key exchange that is a deadlock,
- * because it cannot answer until it has read our exchange messages. Programs that use the library
- * set their own version strings, so every unknown peer gets the low limit. */
+/* Return how many checkpoints (keepalive requests sent between data) may be unanswered.
+ *
+ * Go's SSH library stops reading when it has 16 unanswered requests. During a key exchange this is
+ * a deadlock: the library cannot answer until it has read our key exchange messages. Programs that
+ * use the library set their own version strings, so every unknown peer gets the low limit. */
 static size_t checkpoints_max(const struct ssh_session *s)
 {
     static const char *const known[] = {"SSH-2.0-OpenSSH", "SSH-2.0-dropbear", SSH_PRODUCT};
@@ -162,9 +164,13 @@ void alive_opening(struct ssh_channel *c, const struct ssh_open *open)
 }
 
 /* Return true if the peer may be silent because it is blocked in a DNS lookup for a channel that we
- * asked it to open. That is possible only if we sent the open request before the first unanswered
- * probe, and the peer has answered no probe sent after it. This applies even to a name that
- * resolved quickly earlier, because the name server may have failed since. */
+ * asked it to open. Two conditions must hold:
+ *
+ * - We sent the open request before the first unanswered keepalive probe.
+ * - The peer has answered no probe that we sent after the open request.
+ *
+ * Even a name that resolved quickly before can block, because the name server may have failed
+ * since. */
 static bool is_resolving(const struct ssh_session *s)
 {
     uint64_t probed_ns = s->alive.heard_ns + interval_ns(&s->alive);
@@ -200,9 +206,9 @@ static bool is_excused(const struct ssh_session *s, uint64_t silent_ns)
            silent_s < SSH_BACKLOG_S;
 }
 
-/* If the underlying connection has delivered more of our data, treat that as a sign of life. Assume
- * that it happened at the time of the previous poll, so that a broken link is detected as quickly
- * as a silent peer. */
+/* If the underlying connection has delivered more of our data, treat that as a sign that the peer
+ * is alive. Record the delivery with the time of the previous call, not the current time. A broken
+ * link then times out as quickly as a silent peer. */
 static void poll_transport(struct ssh_session *s)
 {
     struct ssh_alive *a = &s->alive;

@@ -88,8 +88,10 @@ static void close_layer(struct ssh_channel *c)
 }
 
 /* Deliver buffered data to c->layer, the channel's consumer, and complete a pending close. Never
- * call this function from inside a call by that layer. The peer's CLOSE is answered only after the
- * layer has received all data; until then, the channel and its memory count towards the limits. */
+ * call this function while c->layer is calling into the channel.
+ *
+ * The peer's CLOSE is answered only after c->layer has received all data. Until then, the channel
+ * and its memory count towards the limits. */
 static void advance_state(struct ssh_channel *c)
 {
     if (c->state == CHANNEL_OPEN && flow_feed(c, false) && c->close_received)
@@ -386,9 +388,10 @@ enum rc channels_handle(struct ssh_session *s, unsigned type, struct rd *r)
     uint32_t number = rd_u32_big(r);
     struct ssh_channel *c = !r->failed && number < s->channel_slots ? s->channels[number] : NULL;
     bool is_open = c && c->state == CHANNEL_OPEN;
-    /* Tolerate late messages after the peer's CLOSE. Threaded libraries may still send window
-     * adjustments and replies, and sshd sends keepalives, which need a reply until we close too.
-     * The channel number may already have been reused. */
+    /* Tolerate these messages after the peer's CLOSE. Threaded SSH libraries may still send window
+     * adjustments and replies; ignore them. sshd may still send keepalive requests; answer them
+     * until we have closed the channel too. A late message may even carry a channel number that we
+     * have already reused. */
     if ((type == MSG_CHANNEL_WINDOW_ADJUST || type >= MSG_CHANNEL_REQUEST) &&
         (!is_open || c->close_received))
         return is_open && type == MSG_CHANNEL_REQUEST ? take_request(c, r) : RC_OK;

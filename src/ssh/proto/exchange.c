@@ -160,9 +160,10 @@ void exchange_if_due(struct ssh_session *s)
     if (used >= KEY_BYTES_MAX)
         ssh_fail(s, RC_LIMIT, SSH_REASON_KEY_EXCHANGE,
                  "the session keys reached their usage limit, and rekeying did not complete");
-    /* Do not rekey again until the previous NEWKEYS has been sent; the channels get a chance to
-     * send data at the same time. Otherwise, with a small RekeyLimit, the peer's traffic could
-     * trigger one exchange after another and block our data forever. */
+    /* Do not start another key exchange until the previous NEWKEYS has been sent (s->sealed is
+     * empty). Channel data can be sent together with that NEWKEYS. Without this wait, and with a
+     * small RekeyLimit, the peer's traffic could trigger one exchange after another and block our
+     * data forever. */
     if (s->phase == PHASE_READY && !s->exchange && s->sealed.n == 0)
         begin(s);
 }

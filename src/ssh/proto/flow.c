@@ -92,8 +92,10 @@ void flow_close(struct ssh_channel *c, enum rc why)
 /* ---- Receiving ---- */
 
 /* Grow the receive window by up to three times the consumed bytes (`passed`), so that it quadruples
- * per round trip. All channels of a session share a limit on total growth. One channel gets at most
- * half of what the other channels leave. Returns the increase. */
+ * per round trip. Return the increase.
+ *
+ * The total growth of a session's channels is limited. One channel may use at most half of the
+ * growth that the other channels have not used. */
 static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
@@ -257,8 +259,8 @@ static void discard(struct ssh_channel *c, struct buf *out)
 
 void flows_emit(struct ssh_session *s, struct buf *out, size_t until)
 {
-    /* Channels that sent nothing but asked for another turn. They wait for the next call, so that
-     * this loop ends. */
+    /* Channels that sent nothing but queued themselves in s->sending again. They wait here until
+     * the next call, so that the loop below ends. */
     struct list idle;
     list_init(&idle);
     while (s->phase == PHASE_READY && !s->muted && out->n < until && !list_empty(&s->sending)) {

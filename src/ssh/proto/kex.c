@@ -75,7 +75,7 @@ static enum rc conclude(EVP_PKEY *pair, struct slice point, const uint8_t *of_ml
     } else {
         while (at + 1 < sizeof(both) && both[at] == 0)
             at++;
-        at -= both[at] >> 7; /* keep a leading zero if the top bit is set */
+        at -= both[at] >> 7; /* an mpint is signed: keep a leading zero if the top bit is set */
         memcpy(out->bytes + 4, both + at, sizeof(both) - at);
     }
     store_u32_big(out->bytes, (uint32_t)(sizeof(both) - at));

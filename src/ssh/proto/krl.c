@@ -75,8 +75,8 @@ static void search_fini(struct search *s)
     buf_fini(&s->key);
 }
 
-/* Read all remaining strings, and return true if one equals `wanted`. If `len` is not 0, every
- * string must have that length; otherwise r->failed is set. */
+/* Read all remaining strings, and return true if one equals `wanted`. If `len` is not 0, set
+ * r->failed when a string has a different length. */
 static bool has_string(struct rd *r, struct slice wanted, size_t len)
 {
     bool found = false;

@@ -142,7 +142,7 @@ static void sample_matrix(const uint8_t *rho, size_t row, size_t column, struct 
     uint8_t b[XOF_BYTES];
     hash(EVP_shake128(), seed_of(rho), slice_of(where, sizeof(where)), b, sizeof(b));
     for (size_t i = 0, n = 0; n < N; i++) {
-        size_t at = i * 3 / 2; /* each candidate has 12 bits */
+        size_t at = i * 3 / 2; /* each candidate coefficient is 12 bits of `b` */
         must(at + 1 < sizeof(b));
         unsigned d = (unsigned)(b[at] | b[at + 1] << 8) >> 4 * (i % 2) & 0xfff;
         if (d < Q)

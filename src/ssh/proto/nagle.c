@@ -1,7 +1,7 @@
 /* Avoids the delays of a peer that uses Nagle's algorithm.
  *
  * Before OpenSSH 10.1, sshd sets TCP_NODELAY only when it starts a command. On a connection that
- * only forwards, its kernel therefore holds small messages until the previous small segment is
+ * only forwards, sshd's kernel therefore holds small messages until the previous small segment is
  * acknowledged, or until they fill a segment. This causes two problems.
  *
  * First, our kernel delays its TCP acknowledgement for 40 ms unless we send something. That stalls
@@ -10,9 +10,10 @@
  *
  * Second, sshd's window adjustments are held for a whole round trip, which halves the rate of an
  * upload over a long distance. So when a channel has used up its window, we send a burst of
- * keepalive requests. Their replies fill sshd's segment, which is then sent at once. Before the
- * burst we send a few SSH_MSG_IGNORE messages: if a TCP proxy runs near sshd, its acknowledgements
- * reach sshd together with them. */
+ * keepalive requests. Their replies fill sshd's segment, which is then sent at once.
+ *
+ * Before the burst, we send a few SSH_MSG_IGNORE messages. They help if a TCP proxy runs near sshd:
+ * the proxy's TCP acknowledgements reach sshd together with these messages. */
 #include "ssh/proto/inner.h"
 #include "ssh/proto/request.h"
 
@@ -23,8 +24,8 @@
 
 #define FILL_RTT_NS_MIN (10ull * NS_PER_MS)
 #define FILL_TICK_NS    (1ull * NS_PER_MS)
-/* Wait this many ticks before the burst of keepalive requests, so that sshd can forward our last
- * data. */
+/* When a channel has used up its window, wait this many times FILL_TICK_NS before sending the burst
+ * of keepalive requests. This gives sshd time to forward our last data. */
 #define FILL_TICKS 4u
 /* Number of keepalive requests in a burst. Their replies, of at least 28 bytes each, fill a
  * 1,460-byte TCP segment. */

@@ -67,7 +67,7 @@ static void chacha_seek(EVP_CIPHER_CTX *ctx, uint32_t sequence)
     must(EVP_CipherInit_ex2(ctx, NULL, NULL, counter_and_nonce, -1, NULL) == 1);
 }
 
-/* Key Poly1305 with the first block of this packet's key stream. */
+/* Initialize Poly1305. Its key comes from the first block of this packet's ChaCha20 key stream. */
 static void chacha_begin(struct ssh_cipher *c, uint32_t sequence)
 {
     uint8_t block[64] = {0};

@@ -49,7 +49,7 @@ static EVP_PKEY *read_rsa(struct rd *r, BN_CTX *pool, OSSL_PARAM_BLD *of)
     for (size_t i = 0; i < RSA_NUMBERS; i++)
         v[i] = i < DP ? read_number(r, pool) : secret_number(pool);
     bool ok = !r->failed;
-    for (size_t i = 0; ok && i < 2; i++) /* CRT exponents (RFC 8017 3.2) */
+    for (size_t i = 0; ok && i < 2; i++) /* compute DP and DQ (RFC 8017 section 3.2) */
         ok = BN_sub(order, v[P + i], BN_value_one()) && BN_mod(v[DP + i], v[D], order, pool);
     for (size_t i = 0; ok && i < RSA_NUMBERS; i++)
         ok = OSSL_PARAM_BLD_push_BN(of, rsa_names[i], v[i]);

@@ -1,5 +1,5 @@
-/* Encodes and decodes the requests with which a client asks the hub which forwards its key is
- * allowed, and the hub's answers. */
+/* Encodes and decodes the requests in which a client asks the hub which forwards its key may use,
+ * and the hub's answers. */
 #include "ssh/proto/rights.h"
 
 #include "ssh/proto/wire.h"

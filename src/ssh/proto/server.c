@@ -237,7 +237,9 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
         return take_request(s, r);
     if (type != MSG_SERVICE_REQUEST || !slice_eq(ssh_rd_string(r), SLICE_LIT("ssh-userauth")))
         return RC_PROTOCOL;
-    if (s->phase == PHASE_SERVICE) /* paramiko repeats the service request before each attempt */
+    /* The phase may already be PHASE_LOGIN, because paramiko repeats the service request before
+     * each attempt. */
+    if (s->phase == PHASE_SERVICE)
         ssh_set_phase(s, PHASE_LOGIN);
     ssh_send(s, MSG_SERVICE_ACCEPT, "t", "ssh-userauth");
     return rd_done(r);

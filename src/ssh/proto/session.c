@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #define BARE_VERSION "SSH-bare-1"
-/* Sessions have a budget of CPU time for processing messages (share.h). Data messages of at least
- * this size do not count towards it. */
+/* Sessions share a budget of CPU time for processing messages (share.h). The time spent on channel
+ * data messages of at least this many bytes does not count towards that budget. */
 #define BULK_MIN     1024u
 #define PREAMBLE_MAX (64u << 10) /* bytes that a server may send before its version */
 
@@ -90,10 +90,9 @@ static enum rc take_debug(struct ssh_session *s, struct rd *r)
     char shown[SSH_TEXT_MAX];
     bool show = rd_u8(r);
     struct slice text = ssh_rd_string(r);
-    if (s->ops->notice &&
-        /* Ignore debug messages before the first key exchange ends, because an attacker could have
-         * injected them. */
-        s->phase > PHASE_KEYS)
+    /* Ignore debug messages before the first key exchange ends, because an attacker could have
+     * injected them. */
+    if (s->ops->notice && s->phase > PHASE_KEYS)
         s->ops->notice(s->arg, ssh_escape_text(text, shown), show);
     return r->failed ? RC_MALFORMED : RC_OK;
 }

@@ -3,7 +3,8 @@
 #include "ssh/proto/inner.h"
 
 #define SLICE_NS (SSH_SLICE_US * 1000ull)
-#define REST_NS  NS_PER_MS /* after this much idle time, the sessions get a fresh time slice */
+/* If no session has used CPU time for this long, the sessions' shared CPU time budget is reset. */
+#define REST_NS NS_PER_MS
 
 static void await_slice(struct ssh_share *share)
 {
@@ -30,7 +31,8 @@ static void on_next_slice(struct timer *t)
         struct ssh_session *s = CONTAINER_OF(queue->next, struct ssh_session, in_share);
         list_remove(&s->in_share);
         share->serving = s;
-        /* resume the session now; share_allows lets it run because it is `serving` */
+        /* Resume the session now. share_allows lets share->serving run even while other sessions
+         * are waiting. */
         s->soon.fire(&s->soon);
     }
     share->serving = NULL;
