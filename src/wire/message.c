@@ -273,7 +273,7 @@ static uint64_t load_scalar(const struct wire_field *f, const uint8_t *at)
     case WIRE_BOOL:
         return *at != 0;
     case WIRE_ENUM:
-        /* sign-extended: a negative enum takes ten bytes */
+        /* Protobuf sign-extends an enum to 64 bits, so a negative value takes ten bytes. */
         return (uint64_t)(int64_t)(int32_t)load_u32(at);
     case WIRE_U32:
         return load_u32(at);
