@@ -14,9 +14,8 @@
 #include <unistd.h>
 
 #define EVERY_MS 1000u
-#define SAMPLE_MS                                                                                  \
-    500u /* A single printout takes two samples this far apart, to calculate rates.                \
-          */
+/* A single printout takes two samples this far apart, to calculate rates. */
+#define SAMPLE_MS 500u
 
 #define NO_LOGIN_NOTE "the password or token was not sent, because the URL is not https"
 

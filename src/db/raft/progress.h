@@ -16,9 +16,8 @@
 /* An AppendEntries message takes no more entries once it has reached this size (rule R10), so that
  * other messages need not wait long on a slow link. */
 #define PROGRESS_APPEND_BYTES (64u << 10)
-#define PROGRESS_READ_BYTES                                                                        \
-    (1u << 20) /* bytes of old entries that are read from the WAL at once                          \
-                */
+/* Bytes of old entries that are read from the WAL at once. */
+#define PROGRESS_READ_BYTES (1u << 20)
 /* Maximum bytes sent to a follower and not yet acknowledged. */
 #define PROGRESS_WINDOW_BYTES (16u << 20)
 

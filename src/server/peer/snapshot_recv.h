@@ -20,9 +20,8 @@
 /* A repair asks the next peer after this many polls without a connection. The number grows with
  * each peer, because a peer first verifies its database, which may be large. */
 #define SNAPSHOT_RECV_SILENT_POLLS 20u
-#define SNAPSHOT_RECV_BACKOFF_MS                                                                   \
-    60000u /* Maximum backoff after a snapshot could not be used, for example because the disk was \
-              full. */
+/* Maximum backoff after a snapshot could not be used, for example because the disk was full. */
+#define SNAPSHOT_RECV_BACKOFF_MS 60000u
 
 /* Initial number of snapshot bytes that are written to the file between two syncs. The value is
  * small because other syncs on the same disk must wait. On a disk with slow syncs, small writes

@@ -11,9 +11,8 @@
 #include <stdlib.h>
 
 #define RETRY_MS 100u
-#define NO_WATCH                                                                                   \
-    (-1) /* watch_id of responses that concern no watch, or all watches of a stream                \
-          */
+/* watch_id of responses that concern no watch, or all watches of a stream. */
+#define NO_WATCH (-1)
 
 struct watch {
     /* If compaction cancels the watch, `watcher` is closed but `id` stays in use. */

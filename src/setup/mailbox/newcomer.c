@@ -17,9 +17,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define POLL_MS_MIN                                                                                \
-    20u /* the pause between reads of the mailbox grows from this to POLL_MS_MAX                   \
-         */
+/* The pause between reads of the mailbox grows from this to POLL_MS_MAX. */
+#define POLL_MS_MIN 20u
 #define POLL_MS_MAX 500u
 #define DELETION_MS 1000u /* how long the attendant is given to act on the receipt */
 #define DIAL_MS     3000u
