@@ -101,7 +101,8 @@ static enum rc commit_batch(struct store *s, const struct storage_op *ops, size_
 
 /* Return true if there is enough disk space to write packs (rows that combine several values, see
  * pack.h). A pack needs adjacent pages, so it may consume the file's preallocated space even while
- * scattered pages are free. New packs must leave half of the preallocated space unused. Packs that
+ * scattered pages are free. New packs must leave half of the preallocated space unused, unless
+ * the batch would not fit into the free pages either. Packs that
  * are rewritten after a delete (`moves`) must leave only an eighth, because the rewrite frees
  * space. */
 static bool has_room_to_pack(const struct store *s, bool moves, uint64_t need)

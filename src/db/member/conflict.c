@@ -283,7 +283,8 @@ static bool check_contact(struct conflict *c, struct contact *p, const struct li
  * If the peer remembers a state of this member that this member lacks, the peer has the original
  * Raft history. This member then stops in two cases. First, the peer also has a quorum: two
  * histories must not both be served. Second, this member's history began when members with no data
- * bootstrapped the cluster again: unlike a restore, that was not the operator's choice. */
+ * bootstrapped the cluster again: unlike a restore, that was not the operator's choice.
+ * This member also stops for a rival (see struct contact). */
 static bool yields_to(const struct conflict *c, const struct contact *p)
 {
     bool founded_again =

@@ -130,6 +130,7 @@ static bool on_apply(void *arg, const struct wal_entry *e, void *ctx)
  *
  * - Changes to membership or permissions, because a member that restarts without a quorum serves
  *   only what is on its own disk.
+ * - All entries, if too much data awaits a database commit, or if a commit has failed.
  * - All entries, if the disk is nearly full. The WAL can free space only after a database commit,
  *   and entries applied early would make that commit wait for the WAL. */
 static bool may_apply_early(void *arg, struct slice body)

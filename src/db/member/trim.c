@@ -74,8 +74,9 @@ static void renew_holds(struct member *m)
 
 /* ---- The limits ---- */
 
-/* Return the last entry that every connected follower has. Ignore a follower that lags by more
- * bytes than `limit` plus the size of the database, because sending it a snapshot is cheaper. */
+/* Return the last entry that every connected follower has. Ignore a follower that lags too far,
+ * because sending it a snapshot is cheaper. The bound, in bytes, is `limit` plus the larger of
+ * `limit` and the database's size. */
 static uint64_t index_for_followers(const struct member *m, uint64_t limit)
 {
     const struct members *ms = state_members(m->state);

@@ -16,9 +16,9 @@
 
 /* ---- Opening ---- */
 
-/* Set the member ID and the peer URL from the reconciler, which follows the members file.
- * cluster_to_join is 0 for a new cluster. Data that was restored without peer URLs or a cluster
- * token also gets its identity here. */
+/* Set the member ID, the cluster ID and the peer URL from the reconciler, which follows the members
+ * file. cluster_to_join is 0 for a new cluster. These values also apply to a snapshot that was
+ * restored without flags for the peer URLs or the cluster token. */
 static void take_identity(struct server *s, uint64_t cluster_to_join)
 {
     const struct reconciler *r = &s->reconciling.reconciler;

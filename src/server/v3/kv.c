@@ -233,7 +233,7 @@ void serve_range(void *arg, struct rpc_call *call, struct slice message)
 /* ---- Writes ---- */
 
 /* Estimate how many extra bytes the puts with ignore_value will write; `puts` is their number. Such
- * a put stores the key's old value again, although etcd does not count that value.
+ * a put stores the key's old value again, although that value is not part of the request.
  *
  * Return 0 if the user has no write limits. If it has, assume the largest possible values, because
  * other writes may change the values before this one is applied. */

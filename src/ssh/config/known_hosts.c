@@ -194,10 +194,10 @@ static void add(struct known_hosts *k, const struct known_host *h)
     k->at[k->n++] = *h;
 }
 
-/* Parse a line that contains NUL bytes, or CRs without an LF. The keys on such a line are never
- * trusted. The line is still parsed, with the NUL bytes removed, because ignoring it could make a
- * known host look new or lose a revocation. `utf16` is the error text to use if the line is UTF-16,
- * and NULL if it is not. */
+/* Parse text that has NUL bytes, or CRs without an LF: a whole line, or the rest of a line from its
+ * first NUL byte. The keys in that text are never trusted. The text is still parsed, with the NUL
+ * bytes removed, because ignoring it could make a known host look new or lose a revocation. `utf16`
+ * is the error text to use if the line is UTF-16, and NULL if it is not. */
 static void read_non_text(struct known_hosts *k, const char *name, struct slice line,
                           struct sshconf_at at, const char *utf16)
 {

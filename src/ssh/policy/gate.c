@@ -201,8 +201,8 @@ static bool has_every_port(const struct sshconf_permits *list)
 }
 
 /* Return true if --strict-openssh is set and sshd would allow this Unix socket path. sshd has no
- * permit lists for sockets: it listens on any path, and connects to any path if `list` allows any
- * host. */
+ * permit lists for sockets: it listens on any path, and connects to any path if `list` has "any" or
+ * the host "*". */
 static bool sshd_passes_path(const struct permit_gate *g, const struct sshconf_permits *list)
 {
     return g->hub->strict && g->asked.is_path && (listens(g) || has_every_port(list));

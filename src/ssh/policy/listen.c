@@ -53,9 +53,9 @@ static const char *quote(const struct address *name)
     return name->is_path ? "'" : "";
 }
 
-/* Return false if another key already owns this address. A key of the same account always
- * conflicts. A key of another account conflicts only if both forwards bind a real port or
- * socket. */
+/* Return false if another key already owns this address. A key of the same account conflicts. A key
+ * of another account conflicts only if both forwards bind a real port or socket. With
+ * --strict-openssh, only Unix sockets are checked. */
 static bool pass_others(const struct permit_gate *g, struct permit_listening *l)
 {
     const struct permit_hub *hub = g->hub;

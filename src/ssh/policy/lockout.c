@@ -36,8 +36,8 @@ static void try_variant(void *arg, const struct sshconf_rules *rules)
     s->lifted = s->lifted || !s->blocks(s, rules);
 }
 
-/* Return true if the test `blocks` finds a lockout no matter which Match blocks apply. In that
- * case, copy the cause to `outer`. */
+/* Return true if the callback finds a lockout for every combination of Match sections that can
+ * apply to the account. In that case, copy the cause to `outer`. */
 static bool always(struct search *outer, const struct permit_account *a, obstacle *blocks)
 {
     struct search s = {outer->server, outer->files, a, blocks};
