@@ -4,7 +4,7 @@
 #include "setup/connect/connection.h"
 #include "setup/node/data.h"
 #include "setup/node/paths.h"
-#include "setup/node/preflight.h"
+#include "setup/node/takeover.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -218,7 +218,7 @@ enum rc first_store_install(struct node *n)
 {
     const char *prepared = setup_text(n->s, "%s/moat", staging_dir(n));
     bool pending = access(prepared, F_OK) == 0;
-    enum rc rc = pending ? preflight_clear_data(n) : RC_OK;
+    enum rc rc = pending ? takeover_clear_data(n) : RC_OK;
     if (rc == RC_OK && pending)
         rc = path_rename(n, prepared, node_data_path(n));
     return rc == RC_OK ? path_delete(n, staging_dir(n)) : rc;

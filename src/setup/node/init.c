@@ -207,7 +207,7 @@ static enum rc begin_new_cluster(struct init *c)
     if (rc == RC_OK)
         rc = check_ca_files(c);
     if (rc == RC_OK && n->plan.adopt) /* the service's account opens the data */
-        rc = preflight_install(n);
+        rc = takeover_install(n);
     if (rc == RC_OK && n->plan.adopt)
         rc = first_store_open(&c->store, n);
     if (rc == RC_OK)

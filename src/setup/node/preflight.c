@@ -7,7 +7,6 @@
 #include "setup/node/config.h"
 #include "setup/node/data.h"
 #include "setup/node/host.h"
-#include "setup/node/install.h"
 #include "setup/node/paths.h"
 #include "setup/node/ports.h"
 #include "setup/profile/profile.h"
@@ -267,7 +266,7 @@ enum rc preflight_check_ports(struct node *n)
 /* ---- Before the takeover ---- */
 
 /* This reads the settings and the key as the server will, without connecting. */
-static enum rc check_ssh(struct node *n)
+enum rc preflight_check_ssh(struct node *n)
 {
     const struct plan *p = &n->plan;
     const struct bastion_options ssh = {
@@ -295,19 +294,13 @@ static enum rc check_ssh(struct node *n)
     return rc;
 }
 
-static enum rc check_unwritten(struct node *n)
+enum rc preflight_check_unwritten(struct node *n)
 {
     enum node_data_state state = NODE_DATA_NONE;
     enum rc rc = node_data_examine(n, &state);
     if (rc != RC_OK)
         return rc;
     return state > NODE_DATA_UNWRITTEN ? refuse_data(n) : check_no_other_file(n);
-}
-
-enum rc preflight_clear_data(struct node *n)
-{
-    enum rc rc = check_unwritten(n);
-    return rc == RC_OK ? path_delete(n, node_data_path(n)) : rc;
 }
 
 enum rc preflight_require_data(struct node *n)
@@ -336,7 +329,7 @@ static enum rc check_space(struct node *n, enum dir_data action)
 
 enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d)
 {
-    enum rc rc = check_ssh(n);
+    enum rc rc = preflight_check_ssh(n);
     if (rc == RC_OK)
         rc = check_space(n, d->data);
     if (rc == RC_OK && !n->stopped_server)
@@ -344,21 +337,8 @@ enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d)
     if (rc != RC_OK || n->plan.adopt)
         return rc;
     if (d->data == DATA_DELETE_IF_UNWRITTEN)
-        return check_unwritten(n);
+        return preflight_check_unwritten(n);
     /* In etcd's layout, moving DATA/moat away would leave the data in place. */
     const char *db = setup_text(n->s, "%s/member/snap/db", n->places.data);
     return access(db, F_OK) == 0 ? refuse_to_overwrite(n) : RC_OK;
-}
-
-enum rc preflight_install(struct node *n)
-{
-    if (!install_is_needed(n->s))
-        return RC_OK;
-    if (install_services(n->s) != RC_OK) {
-        setup_advise(n->s, "To run the member in the foreground instead, without a service:");
-        setup_advise(n->s, "  %s", setup_command(n->s, "dir", "/var/lib/moat-member"));
-        return n->s->err.rc;
-    }
-    node_choose_service(n);
-    return check_ssh(n); /* the new account must be able to read the key */
 }

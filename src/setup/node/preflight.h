@@ -14,17 +14,17 @@ bool preflight_port_is_free(const struct plan *p, int64_t port);
 /* Check the plan's two ports. */
 MUST_USE enum rc preflight_check_ports(struct node *n);
 
-/* Delete data that no client has written to, and refuse any other. */
-MUST_USE enum rc preflight_clear_data(struct node *n);
+/* Check that the server's account can use the settings and the key for --ssh-url. */
+MUST_USE enum rc preflight_check_ssh(struct node *n);
+
+/* Refuse data that a client has written to, and other files in the data's directory. */
+MUST_USE enum rc preflight_check_unwritten(struct node *n);
 
 /* Fail if a member that has been set up has no data. It must not start again without it. */
 MUST_USE enum rc preflight_require_data(struct node *n);
 
 /* Check the SSH settings, the free space, and that takeover_run will be able to clear the data. */
 MUST_USE enum rc preflight_check_takeover(struct node *n, const struct dir_decision *d);
-
-/* Install the services if they are needed and missing. takeover_run includes this. */
-MUST_USE enum rc preflight_install(struct node *n);
 
 /* After a refusal, start the server again if a check has stopped it. */
 void preflight_undo(struct node *n);

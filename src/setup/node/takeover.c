@@ -2,6 +2,7 @@
 
 #include "pki/trust/recovery_key.h"
 #include "setup/node/data.h"
+#include "setup/node/install.h"
 #include "setup/node/leave_marker.h"
 #include "setup/node/paths.h"
 #include "setup/node/preflight.h"
@@ -9,6 +10,25 @@
 
 #include <errno.h>
 #include <unistd.h>
+
+enum rc takeover_install(struct node *n)
+{
+    if (!install_is_needed(n->s))
+        return RC_OK;
+    if (install_services(n->s) != RC_OK) {
+        setup_advise(n->s, "To run the member in the foreground instead, without a service:");
+        setup_advise(n->s, "  %s", setup_command(n->s, "dir", "/var/lib/moat-member"));
+        return n->s->err.rc;
+    }
+    node_choose_service(n);
+    return preflight_check_ssh(n); /* the new account must be able to read the key */
+}
+
+enum rc takeover_clear_data(struct node *n)
+{
+    enum rc rc = preflight_check_unwritten(n);
+    return rc == RC_OK ? path_delete(n, node_data_path(n)) : rc;
+}
 
 static enum rc make_data_dir(struct node *n)
 {
@@ -48,13 +68,13 @@ static enum rc clear_data(struct node *n, const struct takeover *t)
         return path_delete(n, node_data_path(n));
     if (t->decision.data == DATA_SET_ASIDE)
         return set_data_aside(n, t->earlier_name);
-    return n->plan.adopt ? RC_OK : preflight_clear_data(n);
+    return n->plan.adopt ? RC_OK : takeover_clear_data(n);
 }
 
 /* The changes that are most likely to fail come first, and those that cannot be undone last. */
 enum rc takeover_run(struct node *n, const struct takeover *t)
 {
-    enum rc rc = preflight_install(n);
+    enum rc rc = takeover_install(n);
     if (rc == RC_OK)
         rc = make_data_dir(n);
     if (rc == RC_OK)

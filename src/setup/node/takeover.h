@@ -15,6 +15,12 @@ struct takeover {
     bool sets_recovery_key_aside;
 };
 
+/* Install the services if they are needed and missing. takeover_run includes this. */
+MUST_USE enum rc takeover_install(struct node *n);
+
+/* Delete data that no client has written to, and refuse any other. */
+MUST_USE enum rc takeover_clear_data(struct node *n);
+
 /* n->plan is the new plan, which is stored with steps_commit. */
 MUST_USE enum rc takeover_run(struct node *n, const struct takeover *t);
 
