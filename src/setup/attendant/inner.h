@@ -235,6 +235,8 @@ MUST_USE enum rc rotation_file_write(struct turn *t, const struct ca_dir *ca,
 /* Cancel the open tokens of the old CAs. A stolen directory has them, and they would yield
  * certificates from the new CAs. */
 MUST_USE enum rc rotation_cancel_tokens(struct turn *t, const struct ca_dir *ca);
+/* Return true if the attendant can finish the rotation with a bundle that is already signed. */
+bool rotation_has_final_bundle(struct turn *t, const struct ca_dir *ca);
 /* Return why the members are not ready for the next phase, or "". */
 const char *rotation_check_members(struct turn *t, const struct ca_dir *ca,
                                    const struct rotation_file *f);

@@ -97,7 +97,9 @@ static enum rc apply_options(struct turn *t, const struct rotation_options *opt,
         rc = create_cas(t, &ca);
     if (rc == RC_OK && prepares)
         rc = rotation_cancel_tokens(t, &ca);
-    if (rc == RC_OK && opt->key)
+    /* Signing again would delete the final bundle, by which rotation_is_recent knows a repeat. */
+    if (rc == RC_OK && opt->key &&
+        !(f->phase == ROTATION_RETIRE && rotation_has_final_bundle(t, &ca)))
         rc = trust_update_sign(&ca, opt->key, 0, t->err);
     if (rc == RC_OK)
         rc = ca_finish(&ca, t->err);

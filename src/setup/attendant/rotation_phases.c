@@ -93,20 +93,34 @@ enum rc rotation_cancel_tokens(struct turn *t, const struct ca_dir *ca)
     return rc;
 }
 
+/* Read the signed bundle without the old CAs. Returns false unless it can follow the pinned one. */
+static bool read_final_bundle(struct turn *t, const struct ca_dir *ca, struct buf *text)
+{
+    const char *path = turn_printf(t, "%s/" TRUST_UPDATE_FINAL_FILE, ca->dir);
+    struct trust_bundle pin;
+    struct trust_bundle final;
+    return trust_read(ca->dir, &t->calls.arena, &pin, NULL) == RC_OK && pin.pem &&
+           atomic_file_read(path, text, NULL) == RC_OK &&
+           trust_parse(buf_slice(text), &t->calls.arena, &final, NULL) == RC_OK &&
+           trust_check_next(&pin, SLICE_LIT(""), &final, NULL) == RC_OK;
+}
+
+bool rotation_has_final_bundle(struct turn *t, const struct ca_dir *ca)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    return read_final_bundle(t, ca, &text);
+}
+
 /* Returns false if the directory has no signed bundle without the old CAs. */
 static bool pin_final_bundle(struct turn *t, const struct ca_dir *ca)
 {
     AUTO(buf_fini) struct buf text = {0};
-    const char *path = turn_printf(t, "%s/" TRUST_UPDATE_FINAL_FILE, ca->dir);
     struct trust_bundle pin;
-    struct trust_bundle final;
     if (trust_read(ca->dir, &t->calls.arena, &pin, NULL) != RC_OK || !pin.pem)
         return false;
     if (strcmp(pin.members, ca_signer(ca, CA_ROLE_MEMBERS)->pem) == 0)
         return true;
-    return atomic_file_read(path, &text, NULL) == RC_OK &&
-           trust_parse(buf_slice(&text), &t->calls.arena, &final, NULL) == RC_OK &&
-           trust_check_next(&pin, SLICE_LIT(""), &final, NULL) == RC_OK &&
+    return read_final_bundle(t, ca, &text) &&
            rotation_replace_file(t, ca, TRUST_FILE, buf_slice(&text)) == RC_OK;
 }
 

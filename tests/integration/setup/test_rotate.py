@@ -259,6 +259,20 @@ def killed(scratch):
     same(cluster.sh(f"ls {CA}/ca").split(), ["members-1", "members-2", "tls-1", "tls-2"])
 
 
+@test("a command that is repeated just after the old CAs were retired begins no second rotation", tier="ci")
+def repeated_at_retirement(scratch):
+    cluster = formed(scratch, 1)
+    cluster.sh(f"{ROTATE} && mv {CA}/trust-final.pem .")  # the rotation will stop after the retirement
+    command = cluster.start("moat pki rotate-ca --grace 0s")
+    waits_for(cluster, "needs the recovery key")
+    command.kill()
+    pause = f"kill -STOP {cluster.programs[0].process.pid}"  # the attendant, while it has no lock
+    cluster.sh(f"flock {CA}/invitations/lock flock {CA}/record sh -c '{pause}' && mv trust-final.pem {CA}")
+    has(cluster.sh(ROTATE), "The rotation has finished")
+    has(cluster.sh(ROTATE), "Nothing was changed")
+    cluster.programs[0].process.send_signal(signal.SIGCONT)
+
+
 @test("a rotation continues after the CA is recovered, and --again begins another", tier="ci")
 def recovered(scratch):
     cluster = formed(scratch, 1, "app")
