@@ -85,7 +85,8 @@ to run next.
 
 *--recovery-key* _FILE_
 	Use _FILE_ as the recovery key, and create the file if it does not exist. The recovery key decrypts the cluster's
-	copy of the CA. The default file is _recovery.key_ next to _moat.yaml_.
+	copy of the CA. The default file is _recovery.key_ next to _moat.yaml_. With *-*, read an existing key from standard
+	input.
 
 *-w*, *--write-out* json
 	Print one JSON object before waiting for the other members. The object has *changed*, *name*, *member_id*

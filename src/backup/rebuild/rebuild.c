@@ -151,6 +151,7 @@ static enum rc verify(void *arg)
                   "restore again.",
                   r->ca.clock_doubt);
     c->cluster = r->ca.from.cluster;
+    c->has_read_key = r->key.path;
     if (!c->s.options.has_ssh && !c->s.options.has_ssh_url)
         c->s.options.ssh = r->ca.over_ssh;
     return rc;

@@ -148,6 +148,11 @@ static void offer(struct setup *s, const struct own_addresses *own)
         setup_advise(s, "  moat invite --member");
         return;
     }
+    if (own->n == 0 && s->has_remote_members) {
+        setup_advise(
+            s, "This machine has no address that other machines can reach. Check its network.");
+        return;
+    }
     setup_advise(s, "Choose the address that the other members and the clients can reach:");
     for (size_t i = 0; i < own->n; i++)
         setup_advise(s, "  %s    # %s", setup_command(s, "address", own->v[i].text),

@@ -188,11 +188,13 @@ static enum rc check_new_cluster(struct init *c)
 static enum rc check_ca_files(struct init *c)
 {
     struct node *n = &c->n;
-    if (c->cluster) /* the restore has checked both */
-        return RC_OK;
-    if (!c->ca_decision.sets_ca_aside && ca_check_directory(n->plan.ca_dir, NULL) == RC_EXISTS)
+    const char *dir = n->plan.ca_dir;
+    bool creates_ca = !c->cluster && access(setup_text(n->s, "%s/record", dir), F_OK) != 0;
+    bool gets_files = path_is_within(n->places.data, dir) || path_is_within(n->places.pki, dir);
+    if (creates_ca && !c->ca_decision.sets_ca_aside &&
+        (gets_files || ca_check_directory(dir, NULL) == RC_EXISTS))
         return refuse_shared_ca_dir(c);
-    return init_key_try(n, c->opt->recovery_key, &c->ca_decision);
+    return c->has_read_key ? RC_OK : init_key_try(n, c->opt->recovery_key, &c->ca_decision);
 }
 
 static enum rc begin_new_cluster(struct init *c)

@@ -63,10 +63,19 @@ static struct recovery_key *allocate_uninherited_key(void)
 
 enum rc init_key_try(struct node *n, const char *given, const struct new_ca_decision *ca)
 {
+    const char *path = path_of(n, given);
     if (ca->sets_recovery_key_aside || (!ca->sets_ca_aside && has_signed(n)))
         return RC_OK;
+    if (strcmp(path, n->places.config) == 0 ||
+        strcmp(path, setup_text(n->s, "%s/" PLACES_PLAN_FILE, n->dir)) == 0)
+        return err_set(&n->s->err, RC_INVALID,
+                       "%s is one of the member's own files; choose another --recovery-key", path);
     n->tried_key = allocate_uninherited_key();
-    return n->tried_key ? recovery_key_try(path_of(n, given), n->tried_key, &n->s->err) : RC_OK;
+    enum rc rc = n->tried_key ? recovery_key_try(path, n->tried_key, &n->s->err) : RC_OK;
+    if (rc != RC_OK)
+        setup_advise(n->s, "With --recovery-key, name a key file, or a new file in a directory "
+                           "that you can write to.");
+    return rc;
 }
 
 void init_key_forget(struct node *n)
@@ -99,6 +108,8 @@ enum rc init_key_open(struct node *n, const char *given, struct recovery_key *ou
         printf("The cluster's recovery key: %s\n", age_identity_text(&out->identity, secret));
         secret_wipe(secret, sizeof(secret));
     }
-    n->plan.recovery_key = strcmp(path, "-") == 0 ? "" : path;
+    struct stat st;
+    bool is_file = strcmp(path, "-") != 0 && stat(path, &st) == 0 && S_ISREG(st.st_mode);
+    n->plan.recovery_key = is_file ? path : "";
     return node_save(n);
 }

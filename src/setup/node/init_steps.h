@@ -17,6 +17,7 @@ struct init { /* {0} apart from opt and s is empty */
     struct attendant *attendant;
     const char *cluster; /* set by a restore that keeps a CA, which it has checked and unlocked */
     bool replaces_ca;    /* that CA takes the place of a retired CA of another cluster */
+    bool has_read_key;   /* the restore has read the recovery key */
     struct new_ca_decision ca_decision;
 };
 

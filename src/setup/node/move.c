@@ -410,6 +410,8 @@ enum rc move_if_wanted(struct node *n,
         rc = preflight_require_data(n);
     if (rc == RC_OK && !service_is_unit(&n->server) && !node_data_await_unlocked(n))
         rc = node_server_start(n); /* refuses, and names the server to stop */
+    if (rc == RC_OK && differs)
+        rc = preflight_check_moved_ports(n, &moved);
     if (rc == RC_OK)
         rc = profile_read(&m.client, n->client_dir, &s->err);
     struct attendant_options ca = {.dir = node_find_ca(n), .stop_fd = -1};

@@ -89,3 +89,9 @@ enum rc path_check_lock(const char *path, struct err *err)
     AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     return fd < 0 ? RC_OK : lock_take(fd, path, LOCK_SHARED, LOCK_NO_WAIT, err);
 }
+
+bool path_is_within(const char *path, const char *dir)
+{
+    size_t n = strlen(dir);
+    return strncmp(path, dir, n) == 0 && (path[n] == '/' || path[n] == '\0');
+}

@@ -23,4 +23,7 @@ MUST_USE enum rc path_set_aside(struct node *n, const char *path);
  * failure means that this is unknown. */
 MUST_USE enum rc path_check_lock(const char *path, struct err *err);
 
+/* Return true if `path` is `dir` or lies below it. Both are absolute; links are not followed. */
+bool path_is_within(const char *path, const char *dir);
+
 #endif

@@ -83,6 +83,8 @@ static const char *find_contradiction(struct setup *s, const struct plan *p)
     if (dir_classify(&facts) == DIR_IMPOSSIBLE)
         return setup_text(s, "a member %s never reaches the step \"%s\"", kind,
                           progress_names[p->progress]);
+    if ((uint64_t)p->client_port > UINT16_MAX || (uint64_t)p->peer_port > UINT16_MAX)
+        return "a port is not between 1 and 65535";
     if (!has_operation(p, p->operation))
         return setup_text(s, "a member %s has no operation %s", kind,
                           text_quote(slice_str(p->operation), (char[TEXT_QUOTED_MAX]){0}));

@@ -1,5 +1,6 @@
 #include "setup/node/preflight.h"
 
+#include "core/base/ip.h"
 #include "core/os/disk.h"
 #include "server/datadir/layout.h"
 #include "server/datadir/volume.h"
@@ -9,6 +10,7 @@
 #include "setup/node/host.h"
 #include "setup/node/paths.h"
 #include "setup/node/ports.h"
+#include "setup/node/steps.h"
 #include "setup/profile/profile.h"
 #include "setup/service/systemd.h"
 #include "ssh/client/bastion.h"
@@ -261,6 +263,28 @@ enum rc preflight_check_ports(struct node *n)
     }
     enum rc rc = check_port(n, "client", p->client_port);
     return rc == RC_OK ? check_port(n, "peer", p->peer_port) : rc;
+}
+
+enum rc preflight_check_moved_ports(struct node *n, const struct plan *moved)
+{
+    const int64_t ports[] = {moved->client_port, moved->peer_port};
+    const char *from[2];
+    const char *to[2];
+    (void)plan_listen_hosts(&n->plan, from);
+    (void)plan_listen_hosts(moved, to);
+    bool may_overlap = strcmp(from[0], "0.0.0.0") == 0 || strcmp(to[0], "0.0.0.0") == 0 ||
+                       ip_is_same_host(from[0], to[0]) || host_is_loopback(to[0]) ||
+                       steps_are_pending(&n->plan, "move");
+    if (may_overlap && node_data_is_in_use(n)) /* the member's own server may have the ports */
+        return RC_OK;
+    for (size_t i = 0; i < ARRAY_LEN(ports); i++) {
+        if (ports_try(to[0], (unsigned)ports[i]) != EADDRINUSE)
+            continue;
+        setup_advise(n->s, "Free the port and repeat the command, or choose another --address.");
+        return err_set(&n->s->err, RC_ADDR_IN_USE, "%s cannot move, because %s is already in use",
+                       moved->name, host_and_port(n->s, to[0], (unsigned)ports[i]));
+    }
+    return RC_OK;
 }
 
 /* ---- Before the takeover ---- */

@@ -14,6 +14,9 @@ bool preflight_port_is_free(const struct plan *p, int64_t port);
 /* Check the plan's two ports. */
 MUST_USE enum rc preflight_check_ports(struct node *n);
 
+/* Fail if another program uses one of the member's ports at the address to which it will move. */
+MUST_USE enum rc preflight_check_moved_ports(struct node *n, const struct plan *moved);
+
 /* Check that the server's account can use the settings and the key for --ssh-url. */
 MUST_USE enum rc preflight_check_ssh(struct node *n);
 

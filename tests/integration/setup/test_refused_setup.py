@@ -158,6 +158,7 @@ def impossible_plan(scratch):
     for fields, cause in (({"step": "failed"}, 'without an invitation never reaches the step "failed"'),
                           ({"step": "staged", "invitation": "0123abcd"}, 'never reaches the step "staged"'),
                           ({"step": "done", "operation": "split"}, 'has no operation "split"'),
+                          ({"step": "done", "peer_port": 70000}, "a port is not between"),
                           ({"invitation": "0123abcd"}, "it records no step")):
         enter_state(cluster, plan | fields, True)
         for command in commands:
@@ -187,11 +188,15 @@ def ca_files(scratch):
     enter_state(cluster, plan, True)
     init = f"moat init --members 1 {PORTS}"
     for flags, cause in (("--ca-dir full", "which contains other files"),
+                         ("--ca-dir d/data", "which contains other files"),
+                         ("--recovery-key d/moat.yaml", "one of the member's own files"),
                          ("--recovery-key full", "is a directory"),
                          ("--recovery-key plain/key", "not a directory"),
                          ("--recovery-key missing/key", "no such file or directory"),
                          ("--recovery-key -", "cannot use - as the recovery key")):
         refuses(cluster, f"{init} {flags}", cause)
+    has(cluster.fails(f"{init} --dir new --ca-dir new"), "which contains other files")
+    check(not (HOME / "new").exists(), "the directory was left")
     cluster.sh("echo text >d/recovery.key")
     refuses(cluster, init, "cannot use /home/ann/d/recovery.key as the recovery key")
 
@@ -199,11 +204,14 @@ def ca_files(scratch):
     cluster.start(f"{init} --dir d --recovery-key - <key").logs(RUNNING)  # can be read only once
 
 
-@test("a move does not record the CA of another cluster as the member's own")
-def foreign_ca(scratch):
+@test("a move is refused at a busy port, and does not record the CA of another cluster as the member's own")
+def moved(scratch):
     cluster = Local(scratch)
     init = f"moat init --members 1 {PORTS}"
     for directory in "d", "e":
         cluster.stop(cluster.start(f"{init} --dir {directory}").logs(RUNNING))
+    other = cluster.start(f"{init} --dir f --address 127.0.0.2").logs(RUNNING)
+    refuses(cluster, f"{init} --address 127.0.0.2", "127.0.0.2:7000 is already in use")
+    cluster.stop(other)
     cluster.stop(cluster.start(f"{init} --dir d --ca-dir e/ca --address 127.0.0.2").logs(RUNNING))
     same(plan_of("d")["ca_dir"], "/home/ann/d/ca")
