@@ -180,7 +180,8 @@ def service(scratch):
             site.sh("etcd-2", "systemctl is-enabled moat && systemctl is-active moat")
 
 
-@test("init refuses a CA directory or a recovery key that it cannot use before it clears a failed join")
+@test("init refuses a CA directory or a recovery key that it cannot use before it clears a failed join",
+      tier="ci")
 def ca_files(scratch):
     cluster = Local(scratch)
     cluster.sh("mkdir -p d/pki d/data/moat full && touch d/pki/key.pem d/data/moat/db full/notes plain")
@@ -204,7 +205,8 @@ def ca_files(scratch):
     cluster.start(f"{init} --dir d --recovery-key - <key").logs(RUNNING)  # can be read only once
 
 
-@test("a move is refused at a busy port, and does not record the CA of another cluster as the member's own")
+@test("a move is refused at a busy port, and does not record the CA of another cluster as the member's own",
+      tier="ci")
 def moved(scratch):
     cluster = Local(scratch)
     init = f"moat init --members 1 {PORTS}"
