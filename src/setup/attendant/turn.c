@@ -443,7 +443,7 @@ enum rc turn_connect(struct turn *t)
 /* ---- Sentences ---- */
 
 /* A sentence may quote a newcomer, so control characters are escaped. */
-static const char *keep_sentence(struct turn *s, const char *fmt, va_list args) PRINTF(2, 0);
+static const char *keep_sentence(struct turn *t, const char *fmt, va_list args) PRINTF(2, 0);
 static const char *keep_sentence(struct turn *t, const char *fmt, va_list args)
 {
     AUTO(mem_free_at) char *text = mem_vprintf(fmt, args);
