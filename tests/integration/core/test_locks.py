@@ -157,6 +157,7 @@ def setup(scratch):
     cluster = Local(scratch)
     shim, refused = failing_locks(cluster.lab)
     init = "moat init --members 1 --name a --recovery-key recovery.key"
+    cluster.sh(f"mkdir -p {STATE}")  # init locks this directory only if it exists
     for path in (STATE, STATE + "/a", "/a/client"):
         refused(init, path)
     cluster.start(init).logs("The server runs until")

@@ -2,6 +2,7 @@
 
 import os
 
+import preload
 from examined import Machine
 from harness import has, peer, same, test
 
@@ -18,6 +19,23 @@ SETTINGS = (
     ("/etc/kubernetes/manifests/etcd.yaml",
      f"spec:\n  containers:\n  - command: [etcd, --data-dir={ELSEWHERE}]\n"),
 )
+# Report the real user ID with which LMDB opens a database, as a file in /run/opened.
+LOG_OPENS = b"""
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+int mdb_env_open(void *env, const char *path, unsigned flags, unsigned mode)
+{
+    int (*next)(void *, const char *, unsigned, unsigned) = dlsym(RTLD_NEXT, "mdb_env_open");
+    char report[64];
+    sprintf(report, "/run/opened/%u", getuid());
+    close(open(report, O_WRONLY | O_CREAT, 0666));
+    return next(env, path, flags, mode);
+}
+"""
 
 
 def installed(scratch):
@@ -100,9 +118,10 @@ def unprivileged(scratch):
     machine = installed(scratch)
     machine.sh("mkdir /var/lib/moat/member", "moat")
     machine.serve(f"moat server --config-file {CONFIG}", "moat").kill()
-    lock = "/var/lib/moat/member/snap/db-lock"
+    shim = preload.environment("/run/log-opens.so", LOG_OPENS)
     machine.sh("rm /var/lib/moat/moat && mkdir -p /var/lib/etcd/member")
-    for command in (CHECK, "touch /etc/moat/ignore-etcd; moat init --members 1"):
-        os.unlink(lock)
-        machine.lab.run(command, "root")
-        same(os.stat(lock).st_uid, machine.lab.uids["moat"], command)
+    for command in (CHECK, "touch /etc/moat/ignore-etcd; moat init --members 1",
+                    "moat init --members 1 --adopt --recovery-key /missing/key"):
+        machine.sh("rm -rf /run/opened && mkdir -m 777 /run/opened")
+        machine.lab.run(command, "root", **shim)
+        same(os.listdir("/run/opened"), [str(machine.lab.uids["moat"])], command)
