@@ -81,14 +81,19 @@ enum rc authority_check(const char *dir, struct err *err)
     return cluster_file_read(dir, &arena, &f, err);
 }
 
-bool authority_needs_passphrase(const char *dir)
+enum rc authority_try_keys(const char *dir, const char *passphrase, struct err *err)
 {
     CA_OWNER_SCOPE(dir);
     struct ca_dir ca;
-    bool needs = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), NULL) == RC_OK &&
-                 ca_unlock(&ca, NULL, NULL) == RC_PERMISSION;
+    bool is_open = ca_open(&ca, dir, CHAIN_LOG_READ, calls_now_s(), NULL) == RC_OK;
+    enum rc rc = is_open ? ca_unlock(&ca, passphrase, err) : RC_OK;
     ca_close(&ca);
-    return needs;
+    return rc;
+}
+
+bool authority_needs_passphrase(const char *dir)
+{
+    return authority_try_keys(dir, NULL, NULL) == RC_PERMISSION;
 }
 
 enum rc authority_check_name(enum token_kind kind, const char *name, struct err *err)

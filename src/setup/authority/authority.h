@@ -59,6 +59,9 @@ bool authority_is_superseded(const char *dir);
 bool authority_has_route(const char *dir);
 /* Like authority_exists, but err says why the directory cannot be used. */
 MUST_USE enum rc authority_check(const char *dir, struct err *err);
+/* Check that the keys of the CA in dir can be read. Returns RC_PERMISSION if the passphrase is
+ * missing or wrong, and RC_OK if dir holds no CA that can be opened. */
+MUST_USE enum rc authority_try_keys(const char *dir, const char *passphrase, struct err *err);
 /* Return whether the keys in the CA directory are encrypted with a passphrase. */
 bool authority_needs_passphrase(const char *dir);
 

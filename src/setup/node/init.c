@@ -194,6 +194,9 @@ static enum rc check_ca_files(struct init *c)
     if (creates_ca && !c->ca_decision.sets_ca_aside &&
         (gets_files || ca_check_directory(dir, NULL) == RC_EXISTS))
         return refuse_shared_ca_dir(c);
+    bool reuses_ca = !creates_ca && !c->cluster && !c->ca_decision.sets_ca_aside;
+    if (reuses_ca && authority_try_keys(dir, passphrase_of(c), &n->s->err) != RC_OK)
+        return n->s->err.rc;
     return c->has_read_key ? RC_OK : init_key_try(n, c->opt->recovery_key, &c->ca_decision);
 }
 
@@ -232,7 +235,11 @@ static enum rc check_same_cluster(struct init *c)
     if (*ca_dir) { /* the operator may have moved the CA */
         AUTO(mem_free_at) char *path = places_absolute(ca_dir);
         bool is_own = *p->cluster ? authority_is_of(path, p->cluster) : authority_exists(path);
-        p->ca_dir = is_own ? setup_text(s, "%s", path) : p->ca_dir;
+        if (is_own)
+            p->ca_dir = setup_text(s, "%s", path);
+        else if (authority_exists(path))
+            setup_say("Warning: --ca-dir is ignored, because %s holds the CA of another cluster.",
+                      path);
     }
     if (c->opt->names.n > 0 && authority_exists(p->ca_dir) &&
         issuers_require_names(p->ca_dir, c->opt->names, &s->err) != RC_OK)

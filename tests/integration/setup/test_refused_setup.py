@@ -198,6 +198,11 @@ def ca_files(scratch):
         refuses(cluster, f"{init} {flags}", cause)
     has(cluster.fails(f"{init} --dir new --ca-dir new"), "which contains other files")
     check(not (HOME / "new").exists(), "the directory was left")
+    cluster.sh("echo right >right && echo wrong >wrong && chmod 600 right wrong && "
+               "moat pki init --dir locked --passphrase-file right")
+    refuses(cluster, f"{init} --ca-dir locked", "passphrase")
+    refuses(cluster, f"{init} --ca-dir locked --passphrase-file wrong", "passphrase")
+    cluster.stop(cluster.start(f"{init} --dir f --ca-dir locked --passphrase-file right").logs(RUNNING))
     cluster.sh("echo text >d/recovery.key")
     refuses(cluster, init, "cannot use /home/ann/d/recovery.key as the recovery key")
 
@@ -215,5 +220,6 @@ def moved(scratch):
     other = cluster.start(f"{init} --dir f --address 127.0.0.2").logs(RUNNING)
     refuses(cluster, f"{init} --address 127.0.0.2", "127.0.0.2:7000 is already in use")
     cluster.stop(other)
-    cluster.stop(cluster.start(f"{init} --dir d --ca-dir e/ca --address 127.0.0.2").logs(RUNNING))
+    member = cluster.start(f"{init} --dir d --ca-dir e/ca --address 127.0.0.2")
+    cluster.stop(member.logs("e/ca holds the CA of another cluster").logs(RUNNING))
     same(plan_of("d")["ca_dir"], "/home/ann/d/ca")
