@@ -78,6 +78,7 @@ to run next.
 
 *--ca-dir* _DIR_
 	Create the CA in _DIR_, for example on a removable disk. _moat-ca.service_ is then not enabled.
+	On an existing member, _DIR_ is recorded only if it holds the cluster's CA.
 
 *--passphrase*, *--passphrase-file* _FILE_
 	Encrypt the CA's keys with a passphrase from the terminal, or from the first line of _FILE_.

@@ -184,6 +184,15 @@ static enum rc check_new_cluster(struct init *c)
     return rc == RC_OK && n->plan.adopt ? first_store_check_adoption(n) : rc;
 }
 
+/* For a CA that `moat pki init` has created, and that the cluster is about to use. */
+static enum rc check_ca_keys(struct init *c)
+{
+    enum rc rc = authority_try_keys(c->n.plan.ca_dir, passphrase_of(c), &c->s.err);
+    if (rc == RC_PERMISSION)
+        setup_advise(&c->s, "Give the CA's passphrase with --passphrase or --passphrase-file.");
+    return rc;
+}
+
 /* Check the CA's directory and the recovery key, which init_create_certificates will use. */
 static enum rc check_ca_files(struct init *c)
 {
@@ -195,7 +204,7 @@ static enum rc check_ca_files(struct init *c)
         (gets_files || ca_check_directory(dir, NULL) == RC_EXISTS))
         return refuse_shared_ca_dir(c);
     bool reuses_ca = !creates_ca && !c->cluster && !c->ca_decision.sets_ca_aside;
-    if (reuses_ca && authority_try_keys(dir, passphrase_of(c), &n->s->err) != RC_OK)
+    if (reuses_ca && check_ca_keys(c) != RC_OK)
         return n->s->err.rc;
     return c->has_read_key ? RC_OK : init_key_try(n, c->opt->recovery_key, &c->ca_decision);
 }
@@ -237,9 +246,9 @@ static enum rc check_same_cluster(struct init *c)
         bool is_own = *p->cluster ? authority_is_of(path, p->cluster) : authority_exists(path);
         if (is_own)
             p->ca_dir = setup_text(s, "%s", path);
-        else if (authority_exists(path))
-            setup_say("Warning: --ca-dir is ignored, because %s holds the CA of another cluster.",
-                      path);
+        else if (strcmp(path, p->ca_dir) != 0)
+            setup_say("Warning: %s does not hold this cluster's CA, so moat keeps using %s.", path,
+                      p->ca_dir);
     }
     if (c->opt->names.n > 0 && authority_exists(p->ca_dir) &&
         issuers_require_names(p->ca_dir, c->opt->names, &s->err) != RC_OK)

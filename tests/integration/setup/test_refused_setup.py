@@ -200,8 +200,8 @@ def ca_files(scratch):
     check(not (HOME / "new").exists(), "the directory was left")
     cluster.sh("echo right >right && echo wrong >wrong && chmod 600 right wrong && "
                "moat pki init --dir locked --passphrase-file right")
-    refuses(cluster, f"{init} --ca-dir locked", "passphrase")
-    refuses(cluster, f"{init} --ca-dir locked --passphrase-file wrong", "passphrase")
+    refuses(cluster, f"{init} --ca-dir locked", "Give the CA's passphrase with --passphrase")
+    refuses(cluster, f"{init} --ca-dir locked --passphrase-file wrong", "the passphrase is wrong")
     cluster.stop(cluster.start(f"{init} --dir f --ca-dir locked --passphrase-file right").logs(RUNNING))
     cluster.sh("echo text >d/recovery.key")
     refuses(cluster, init, "cannot use /home/ann/d/recovery.key as the recovery key")
@@ -220,6 +220,7 @@ def moved(scratch):
     other = cluster.start(f"{init} --dir f --address 127.0.0.2").logs(RUNNING)
     refuses(cluster, f"{init} --address 127.0.0.2", "127.0.0.2:7000 is already in use")
     cluster.stop(other)
-    member = cluster.start(f"{init} --dir d --ca-dir e/ca --address 127.0.0.2")
-    cluster.stop(member.logs("e/ca holds the CA of another cluster").logs(RUNNING))
-    same(plan_of("d")["ca_dir"], "/home/ann/d/ca")
+    for ca_dir in "e/ca", "mistyped":
+        member = cluster.start(f"{init} --dir d --ca-dir {ca_dir} --address 127.0.0.2")
+        cluster.stop(member.logs(f"{ca_dir} does not hold this cluster's CA").logs(RUNNING))
+        same(plan_of("d")["ca_dir"], "/home/ann/d/ca")
