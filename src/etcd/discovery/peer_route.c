@@ -28,6 +28,7 @@ static enum rc use_published(struct io_loop *loop, const struct conf *conf, stru
     AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", conf->pki);
     const struct bastion_options opt = {.url = {ROUTE_URL, hosts, key, .ignores_config = true},
                                         .unattended = true,
+                                        .is_member = true,
                                         .accepts_unlisted = true};
     return bastion_open(loop, &opt, err);
 }
@@ -37,7 +38,8 @@ enum rc peer_route_set(struct io_loop *loop, const struct conf *conf, struct err
     const struct bastion_options opt = {.url = {conf->ssh_url, conf->ssh_hostkey, conf->ssh_id},
                                         .command = conf->ssh_command,
                                         .try_names = conf->ssh_try_names,
-                                        .unattended = true};
+                                        .unattended = true,
+                                        .is_member = true};
     bool wanted = has_ssh_flags(conf);
     if (peer_route_is_published(conf))
         return use_published(loop, conf, err);

@@ -383,6 +383,12 @@ void io_dial_set_route(struct io_loop *loop, struct io_route *route)
     loop->route = route;
 }
 
+void io_dial_note_return(struct io_loop *loop, const char *host)
+{
+    if (loop->route && loop->route->note_return)
+        loop->route->note_return(loop->route, host);
+}
+
 struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
 {
     struct io_dial *d = mem_zalloc(sizeof(*d));

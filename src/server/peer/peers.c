@@ -8,6 +8,7 @@
 #include "db/member/level.h"
 #include "db/state/members.h"
 #include "net/io/address.h"
+#include "net/io/tunneled.h"
 #include "server/peer/inner.h"
 #include "server/peer/pins.h"
 #include "server/peer/receiver.h"
@@ -87,6 +88,7 @@ bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance)
     size_t at = find_sender(p, id);
     if (!instance || at == p->n || sender_instance(p->senders[at]) == instance)
         return true;
+    sender_note_return(p->senders[at]);
     sender_hurry(p->senders[at]);
     return false;
 }
@@ -104,13 +106,17 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
     struct peer_source source = {.id = id};
     struct slice host = url_split_host(address).name;
     snprintf(source.ip, sizeof(source.ip), "%.*s", (int)host.n, (const char *)host.p);
+    size_t at = find_sender(p, id);
+    if (at < p->n && io_loop_is_tunneled(p->opt.loop)) {
+        sender_note_return(p->senders[at]);
+        sender_hurry(p->senders[at]);
+    }
     /* Ignore this machine's own addresses, because such a connection may have come through a
      * proxy. */
     if (!p->opt.sources || !ip_is_address(source.ip) || io_host_is_own(source.ip))
         return;
     const char *old = peers_source(p, id);
     bool moved = !old || strcmp(old, source.ip) != 0;
-    size_t at = find_sender(p, id);
     if (at < p->n)
         sender_follow(p->senders[at], moved);
     if (moved)

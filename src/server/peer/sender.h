@@ -44,6 +44,8 @@ void sender_close(struct sender *o);
 void sender_set_urls(struct sender *o, const char *urls);
 /* The member has connected; `moved` means from another address than that of peers_source. */
 void sender_follow(struct sender *o, bool moved);
+/* The member has connected, by any route. End the route's pause before the next attempt. */
+void sender_note_return(struct sender *o);
 void sender_reconnect(struct sender *o);
 void sender_hurry(struct sender *o); /* ends the pause before the next attempt */
 void sender_wake(struct sender *o);

@@ -113,6 +113,15 @@ void sender_follow(struct sender *o, bool moved)
     }
 }
 
+void sender_note_return(struct sender *o)
+{
+    if (o->state == SENDER_ACTIVE)
+        return;
+    for (size_t i = 0; i < o->urls.n; i++)
+        if (!conf_url_is_socket(&o->urls.v[i]))
+            io_dial_note_return(o->peers->opt.loop, o->urls.v[i].host);
+}
+
 void sender_reconnect(struct sender *o)
 {
     sender_stop_dialling(o);

@@ -6,6 +6,7 @@
 #include "net/io/child.h"
 #include "ssh/client/bastion_inner.h"
 #include "ssh/client/host_list.h"
+#include "ssh/client/pause.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -141,6 +142,18 @@ static const char *route_delay(const void *attempt)
                : "the SSH server has not answered, or the SSH login has not finished";
 }
 
+static void route_note_return(struct io_route *r, const char *host)
+{
+    struct bastion *b = bastion_of(r);
+    char name[ADDRESS_NAME_MAX];
+    if (!b->per_host || host_pattern_expand(b->parts.addr.name, host, name, NULL) != RC_OK)
+        return;
+    pause_note_return(b->env, name);
+    list_each (item, &b->hosts)
+        if (strcasecmp(CONTAINER_OF(item, struct bastion_host, item)->name, name) == 0)
+            bastion_host_hurry(CONTAINER_OF(item, struct bastion_host, item));
+}
+
 /* Close the sessions after this loop iteration, so that the channels can send their remaining data
  * first. */
 static void route_drain(struct io_route *r)
@@ -250,7 +263,9 @@ static enum rc prepare_one_host(struct bastion *b, struct err *err)
     bastion_host_log_in(h);
     while (h->link && !link_session(h->link))
         (void)io_loop_wait(b->loop, TIMERS_NEVER, -1);
-    return h->link ? RC_OK : err_set(err, h->failure.rc, "%s", h->failure.text);
+    /* During a pause after successful logins, the first dial logs in. */
+    return h->link || h->failure.rc == RC_OK ? RC_OK
+                                             : err_set(err, h->failure.rc, "%s", h->failure.text);
 }
 
 enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, struct err *err)
@@ -262,7 +277,8 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
         return err_set(err, RC_INVALID,
                        "SSH options were given without an SSH host; add --ssh-url=USER@HOST");
     struct bastion *b = mem_alloc(sizeof(*b));
-    *b = (struct bastion){.route = {route_dial, route_cancel, route_drain, route_free, route_delay},
+    *b = (struct bastion){.route = {route_dial, route_cancel, route_drain, route_free, route_delay,
+                                    .note_return = route_note_return},
                           .loop = loop,
                           .env = io_loop_env(loop),
                           .try_names = opt->try_names,
@@ -278,6 +294,7 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
     b->per_host = host_pattern_has_host(b->parts.addr.name);
     b->has_list = host_list_is_named(&b->url);
     b->accepts_unlisted = opt->accepts_unlisted;
+    b->is_member = opt->is_member;
     b->fails_over = opt->fails_over;
     if (opt->refresh)
         bastion_refresh_init(b, opt);

@@ -19,16 +19,19 @@
 #include "net/io/loop.h"
 #include "ssh/client/url.h"
 
-/* After the user's key or the host key is rejected, new connections through the SSH host fail
- * immediately for this long, because servers block clients that keep retrying. */
+/* ssh/client/retry.h decides when a login is repeated. During a longer pause than this, new
+ * connections through the SSH host fail immediately, with the last error. */
+#define BASTION_WAIT_MS 2000u
+/* Unusable settings are read again after this long, and others at the next login after that. */
 #define BASTION_BACKOFF_MS 10000u
-/* After any other failure, the next login waits this long; the delay doubles with each failure. */
+/* A list of hosts is read again this long after a failure; the delay doubles with each failure. */
 #define BASTION_RETRY_MS_MIN 50u
 #define BASTION_RETRY_MS_MAX 1000u
 #define BASTION_LOG_MS       60000u /* a failure that persists is logged again after this long */
 #define BASTION_HOSTS_MAX    128u   /* maximum number of SSH hosts in use with %h */
-/* With %h, a session without connections is closed after one to two times this long. */
-#define BASTION_IDLE_MS     5000u
+/* With %h, a session without connections is closed after one to two times this long. A shorter
+ * time would let occasional connections exceed the host's rate limit. */
+#define BASTION_IDLE_MS     30000u
 #define BASTION_UNLISTED_MS 5000u
 #define BASTION_REFRESH_MS  60000u
 /* With fails_over, a session ends after (BASTION_FAILOVER_PROBES + 1) silent intervals. */
@@ -37,6 +40,7 @@
 /* Parts of the errors with a list of hosts, which callers may look for. */
 #define BASTION_CERT_REFUSED "refuses this machine's SSH certificate"
 #define BASTION_KEY_UNKNOWN  "is not the cluster's published one"
+#define BASTION_RATE_LIMIT   "a rate limit or ban (ufw limit, fail2ban) may be blocking this machine"
 /* upper limits for a server's ServerAliveInterval and ServerAliveCountMax */
 #define BASTION_PROBE_S_MAX 3u
 #define BASTION_PROBES_MAX  3u
@@ -55,6 +59,7 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     /* if the server rejects one of localhost, 127.0.0.1 and ::1, try the other two */
     bool try_names;
     bool unattended; /* never prompt for a passphrase */
+    bool is_member;  /* a member's server, which has the largest share of the hosts' limits */
     /* The remaining options apply to a list of hosts. */
     bool also_local; /* use SSH for this machine's addresses too */
     /* Accept any key of a host that has not been listed for BASTION_UNLISTED_MS. A member needs

@@ -68,7 +68,7 @@ static struct layer *on_opened(void *arg, struct ssh_channel *c, const struct ad
     struct bastion *b = d->host->bastion;
     (void)accepted;
     if (b->has_list)
-        bastion_listed_note_channel(d->host, true);
+        bastion_listed_note_channel(d->host, NULL);
     if (d->opt.stall_ms != IO_STALL_NEVER)
         ssh_channel_limit_drain(c, d->opt.stall_ms ? d->opt.stall_ms : IO_WRITE_STALL_MS_MAX);
     if (has_two_targets(d)) {
@@ -118,7 +118,7 @@ static void fail_listed(struct bastion_dial *d, bool permitted)
         mem_printf("Connection refused: sshd on %s %s port %u", d->host->name,
                    permitted ? "finds no server on" : "finds no server that this key may use on",
                    d->addr.port);
-    bastion_listed_note_channel(d->host, permitted);
+    bastion_listed_note_channel(d->host, permitted ? NULL : why);
     bastion_dial_fail(d, RC_CLOSED, why);
 }
 

@@ -7,7 +7,7 @@
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
 #include "ssh/client/bastion_inner.h"
-#include "ssh/client/host_list.h"
+#include "ssh/client/pause.h"
 #include "ssh/proto/private.h"
 
 #include <stdio.h>
@@ -88,8 +88,9 @@ static void note_failure(struct bastion_host *h, enum rc rc, const char *why)
                 hostname_of(h));
     else
         bastion_join_lines(&h->failure, rc, slice_str(why));
-    h->rejected = rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_INVALID;
-    uint64_t ms = h->rejected && !h->bastion->has_list
+    h->rejected = h->fails_dials = rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_INVALID;
+    /* The retry function decides about a refused login. */
+    uint64_t ms = h->rejected && rc != RC_PERMISSION && !h->bastion->has_list
                       ? BASTION_BACKOFF_MS
                       : backoff_next(&h->backoff, BASTION_RETRY_MS_MIN, BASTION_RETRY_MS_MAX);
     h->retry_ns = now_ns(h) + ms * NS_PER_MS;
@@ -104,6 +105,9 @@ static void on_ready(void *arg)
     h->rejected = false;
     h->logged_rc = RC_OK;
     backoff_reset(&h->backoff);
+    h->listed.channels = BASTION_UNTRIED;
+    if (!h->bastion->has_list)
+        pause_end(h->bastion->env, h->name, link_outcome(h->link), NULL);
     if (h->bastion->fails_over)
         ssh_session_keep_alive(link_session(h->link), BASTION_FAILOVER_PROBE_MS,
                                BASTION_FAILOVER_PROBES);
@@ -111,18 +115,38 @@ static void on_ready(void *arg)
     release(h);
 }
 
+/* A client that loses one member needs another at once, even if that one was down recently. */
+static void wake_others(const struct bastion_host *lost)
+{
+    list_each (item, &lost->bastion->hosts) {
+        struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
+        if (h != lost && h->failure.rc != RC_OK && !h->rejected) {
+            pause_wake(h->bastion->env, h->name);
+            bastion_host_hurry(h);
+        }
+    }
+}
+
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct bastion_host *h = arg;
     bool was_ready = link_session(h->link);
+    const struct link_outcome outcome = link_outcome(h->link);
+    struct err explained;
     h->link = NULL;
-    if (h->bastion->has_list)
-        why = bastion_listed_closed(h, rc, why);
+    if (h->bastion->has_list && !was_ready) {
+        explained = bastion_listed_explain(h, rc, why, outcome);
+        why = explained.text;
+    }
     /* Do not log a session that closed normally. Sessions also close normally when the moat server
      * reopens its connections after a snapshot. */
     if (rc != RC_CANCELED && !(was_ready && rc == RC_CLOSED))
         log_failure(h, rc, why);
     note_failure(h, rc, why);
+    if (!was_ready && rc != RC_CANCELED)
+        pause_end(h->bastion->env, h->name, outcome, &h->failure);
+    if (was_ready && rc != RC_CANCELED && h->bastion->fails_over)
+        wake_others(h);
     if (was_ready) /* an established session was lost: log in again for the waiting connections */
         env_after(h->bastion->env, &h->soon, 0);
     else
@@ -149,10 +173,38 @@ static void shorten_timeouts(struct sshconf_host *host, struct link_options *opt
         opt->dial_timeout_s = BASTION_PEER_CONNECT_S;
 }
 
+enum ssh_retry_share bastion_host_share(const struct bastion_host *h)
+{
+    return h->bastion->is_member                 ? SSH_SHARE_MEMBER
+           : h->settings.listed.has_this_machine ? SSH_SHARE_BESIDE_MEMBER
+                                                 : SSH_SHARE_CLIENT;
+}
+
+/* Dials wait for the end of a short pause, and for a host whose last login has worked. Otherwise
+ * they fail, so that the caller can use another host. The pause is checked again regularly, because
+ * new credentials or another thread's login can end it. */
+static void observe_pause(struct bastion_host *h, const struct pause *p)
+{
+    h->retry_ns = now_ns(h) + min_u64(p->ns, (uint64_t)BASTION_RETRY_MS_MAX * NS_PER_MS);
+    h->fails_dials = p->failure.rc != RC_OK && p->ns > (uint64_t)BASTION_WAIT_MS * NS_PER_MS;
+    if (h->fails_dials) {
+        h->failure = p->failure;
+        h->rejected = h->failure.rc == RC_FOREIGN || h->failure.rc == RC_PERMISSION;
+    }
+    env_after(h->bastion->env, &h->soon, 0);
+}
+
 void bastion_host_log_in(struct bastion_host *h)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
     const struct bastion *b = h->bastion;
+    const struct pause p = pause_begin(b->env, &(struct pause_attempt){h->name, h->settings.host,
+                                                                       bastion_host_share(h),
+                                                                       h->settings.listed.stamp});
+    if (p.ns > 0) {
+        observe_pause(h, &p);
+        return;
+    }
     struct link_options opt = {
         b->loop, h->settings.host, b->keyring, &ops, h, .unsent_max = BASTION_UNSENT_MAX};
     if (b->per_host && b->unattended)
@@ -197,7 +249,6 @@ struct resolution {
     const char *name;
     bool unattended;
     struct bastion_settings settings;
-    uint64_t stamp; /* changes when the host's list entry or the user's certificate does */
     struct err err;
 };
 
@@ -206,7 +257,7 @@ static void resolution_ask(struct lookup *l)
     struct resolution *r = CONTAINER_OF(l, struct resolution, lookup);
     struct bastion_settings *s = &r->settings;
     enum rc rc = host_list_is_named(&r->url)
-                     ? host_list_resolve(&r->url, r->name, &s->arena, &s->host, &r->stamp, &r->err)
+                     ? host_list_resolve(&r->url, r->name, &s->arena, &s->host, &s->listed, &r->err)
                      : tunnel_url_resolve_host(&r->url, r->name, r->unattended, &s->arena, &s->host,
                                                &r->err);
     if (rc == RC_OK && r->unattended)
@@ -225,8 +276,7 @@ static void resolution_found(struct lookup *l)
         release(h);
         return;
     }
-    if (h->bastion->has_list &&
-        bastion_listed_admit(h, r->settings.host, r->stamp, &r->err) != RC_OK) {
+    if (h->bastion->has_list && bastion_listed_admit(h, r->settings.host, &r->err) != RC_OK) {
         note_failure(h, r->err.rc, r->err.text);
         release(h);
         return;
@@ -284,7 +334,7 @@ static void on_soon(struct timer *t)
         else if (link_session(h->link))
             release(h);
     } else if (now_ns(h) < h->retry_ns) {
-        if (h->rejected)
+        if (h->fails_dials)
             release(h);
         else
             timer_start(h->bastion->env->timers, &h->soon, h->retry_ns);
@@ -339,6 +389,12 @@ void bastion_host_free(struct bastion_host *h)
     arena_fini(&h->settings.arena);
     arena_fini(&h->previous.arena);
     free(h);
+}
+
+void bastion_host_hurry(struct bastion_host *h)
+{
+    h->retry_ns = 0;
+    env_after(h->bastion->env, &h->soon, 0);
 }
 
 void bastion_host_dial(struct bastion_host *h, struct bastion_dial *d)

@@ -9,6 +9,7 @@
 #include "core/base/backoff.h"
 #include "net/io/dial.h"
 #include "ssh/client/bastion.h"
+#include "ssh/client/host_list.h"
 #include "ssh/client/link.h"
 
 #include <pthread.h>
@@ -37,6 +38,7 @@ struct bastion {
     bool per_host;         /* the URL contains %h */
     bool has_list;         /* the hosts come from a list (ssh/client/host_list.h) */
     bool accepts_unlisted;
+    bool is_member;
     bool fails_over;
     bool try_names;
     bool unattended;
@@ -86,7 +88,8 @@ void bastion_notice(const struct bastion *b, const char *host, const char *text)
 /* The resolved ssh_config settings of an SSH host. */
 struct bastion_settings {
     struct arena arena;
-    struct sshconf_host *host; /* NULL if none were resolved */
+    struct sshconf_host *host;     /* NULL if none were resolved */
+    struct host_list_facts listed; /* all zero without a host list */
 };
 
 struct bastion_host {
@@ -106,6 +109,7 @@ struct bastion_host {
     bool used;          /* a dial arrived since the idle timer was started */
     struct err failure; /* why the last login failed or the last session ended */
     bool rejected;      /* `failure` is permanent until an operator fixes its cause */
+    bool fails_dials;   /* until retry_ns, dials get `failure` instead of waiting */
     struct backoff backoff;
     uint64_t retry_ns; /* no login starts before this time */
     enum rc logged_rc; /* the failure that was logged last */
@@ -113,15 +117,10 @@ struct bastion_host {
     /* The ports for which BASTION_OWN_NAME worked last time. There are several because a member has
      * a client port and a peer port. */
     uint16_t own_name_ports[4];
-    struct bastion_listed { /* used only with a host list */
-        uint64_t stamp;     /* hash of the settings of the last login */
-        /* why that login was rejected; reused for a while with the same settings */
-        struct err rejection;
-        uint64_t rejected_ns;
-        unsigned rejections;  /* consecutive rejections with the same settings */
+    struct bastion_listed {   /* used only with a host list */
         uint64_t unlisted_ns; /* when the host was first missing from the list, or 0 */
-        uint64_t relogin_ns;  /* when to replace a session that may not forward, or 0 */
-        unsigned relogins;
+        /* what sshd has answered to the channels of the current session */
+        enum { BASTION_UNTRIED, BASTION_PERMITTED, BASTION_PROHIBITED } channels;
     } listed;
 };
 
@@ -131,7 +130,11 @@ struct bastion_host *bastion_host_new(struct bastion *b, const char *name);
 void bastion_host_free(struct bastion_host *h); /* call after the host's link has closed */
 /* Queue a dial, which is handled in a later loop iteration. */
 void bastion_host_dial(struct bastion_host *h, struct bastion_dial *d);
+/* Log in, unless the retry function requires a pause. */
 void bastion_host_log_in(struct bastion_host *h);
+/* Check at once whether the waiting dials can continue. */
+void bastion_host_hurry(struct bastion_host *h);
+enum ssh_retry_share bastion_host_share(const struct bastion_host *h);
 /* Adapt resolved settings to an unattended program, which cannot prompt and must not block. */
 void bastion_settings_unattend(struct sshconf_host *host);
 /* Set `err` from a multi-line text, joined into one line. */
@@ -141,12 +144,12 @@ enum rc bastion_join_lines(struct err *err, enum rc rc, struct slice lines);
 
 /* Decide whether to log in with newly resolved settings. */
 MUST_USE enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settings,
-                                      uint64_t stamp, struct err *err);
-/* Record the end of a login or session. Returns `why`, or a replacement text with advice for
- * cluster members. */
-const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char *why);
-/* Record whether the SSH server permitted a channel. */
-void bastion_listed_note_channel(struct bastion_host *h, bool permitted);
+                                      struct err *err);
+/* Explain why a login has failed, with advice for a cluster's machines. */
+struct err bastion_listed_explain(const struct bastion_host *h, enum rc rc, const char *why,
+                                  struct link_outcome outcome);
+/* Record the SSH server's answer to a channel. `prohibited` is the error, or NULL if permitted. */
+void bastion_listed_note_channel(struct bastion_host *h, const char *prohibited);
 /* Return true if the host's ready session should be replaced. */
 bool bastion_listed_needs_login(const struct bastion_host *h);
 

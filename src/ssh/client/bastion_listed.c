@@ -1,36 +1,16 @@
-/* Decides when to log in to a host from a host list (ssh/client/host_list.h).
- *
- * The host list and the user's SSH certificate can change at any moment, so both are read again
- * soon after a failure. sshd penalizes failed logins, so a rejected login is retried early only if
- * the list or the certificate has changed. */
+/* The rules for a host from a host list (ssh/client/host_list.h): whether its key is known, what a
+ * failed login means, and when a session has to be replaced. */
 #include "ssh/client/bastion_inner.h"
-
-/* If sshd prohibits a channel, moat logs in again after a delay. The delay grows by RELOGIN_STEP_MS
- * each time, up to RELOGIN_MS_MAX. */
-#define RELOGIN_STEP_MS 100u
-#define RELOGIN_MS_MAX  3000u
-/* Each rejected login, up to this many, adds BASTION_BACKOFF_MS to the wait before the next. */
-#define REJECTIONS_MAX 12u
-/* Replaces REJECTIONS_MAX when a cluster member logs in. It is lower because the quorum may depend
- * on the next login. */
-#define MEMBER_REJECTIONS_MAX 3u
+#include "ssh/client/pause.h"
 
 static uint64_t now_ns(const struct bastion_host *h)
 {
     return env_now_ns(h->bastion->env);
 }
 
-enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settings, uint64_t stamp,
-                             struct err *err)
+enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settings, struct err *err)
 {
     struct bastion_listed *l = &h->listed;
-    if (l->rejection.rc != RC_OK && stamp == l->stamp &&
-        now_ns(h) - l->rejected_ns < (uint64_t)l->rejections * BASTION_BACKOFF_MS * NS_PER_MS)
-        return err_set(err, l->rejection.rc, "%s", l->rejection.text);
-    if (stamp != l->stamp || l->rejection.rc == RC_OK)
-        l->rejections = 0;
-    l->stamp = stamp;
-    l->rejection = (struct err){0};
     if (settings->pinned_host_key) {
         l->unlisted_ns = 0;
         return RC_OK;
@@ -47,51 +27,63 @@ enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settin
         h->bastion->accepts_unlisted ? " yet" : "; if it is a new member, run: moat join --renew");
 }
 
-const char *bastion_listed_closed(struct bastion_host *h, enum rc rc, const char *why)
+struct err bastion_listed_explain(const struct bastion_host *h, enum rc rc, const char *why,
+                                  struct link_outcome outcome)
 {
-    struct bastion_listed *l = &h->listed;
     const struct sshconf_host *host = h->settings.host;
-    l->relogin_ns = 0;
-    if (rc != RC_FOREIGN && rc != RC_PERMISSION && rc != RC_INVALID)
-        return why;
-    l->rejected_ns = now_ns(h);
-    l->rejections +=
-        l->rejections < (h->bastion->accepts_unlisted ? MEMBER_REJECTIONS_MAX : REJECTIONS_MAX);
+    struct err original = {0};
+    struct err err = {0};
+    bastion_join_lines(&original, rc, slice_str(why));
     /* Keep the original error text if a jump host or proxy may have caused the failure. */
-    if (rc == RC_INVALID || host->jump || host->proxy_url)
-        bastion_join_lines(&l->rejection, rc, slice_str(why));
-    else if (rc == RC_FOREIGN)
-        err_set(&l->rejection, rc,
+    if (host->jump || host->proxy_url)
+        return original;
+    if (rc == RC_FOREIGN)
+        err_set(&err, rc,
                 "ssh: the host key of %s " BASTION_KEY_UNKNOWN
                 ". If that member has a new host key, run `moat join --ssh` there%s",
                 h->name,
                 h->bastion->accepts_unlisted ? ", and also here if this member was down meanwhile"
                                              : "");
-    else
-        err_set(&l->rejection, rc,
+    else if (rc == RC_PERMISSION && strstr(why, LINK_CLOSED_ON_LOGIN))
+        err_set(&err, rc,
+                "ssh: sshd on %s " LINK_CLOSED_ON_LOGIN
+                ", for example because of a PAM rule. Run `moat doctor` there",
+                h->name);
+    else if (rc == RC_PERMISSION)
+        err_set(&err, rc,
                 "ssh: %s " BASTION_CERT_REFUSED
                 " (Permission denied). If that host is still a member, run `moat doctor` there",
                 h->name);
-    return l->rejection.text;
+    else if (rc == RC_CLOSED && outcome.result == SSH_ATTEMPT_FAILED && !outcome.is_greeted)
+        err_set(&err, rc, "%s. If sshd runs there, " BASTION_RATE_LIMIT "%s", original.text,
+                bastion_host_share(h) == SSH_SHARE_CLIENT
+                    ? ": wait 30 s. To share one connection among commands, run `moat join --ssh "
+                      "--listen 12379`"
+                    : "");
+    return err.rc != RC_OK ? err : original;
 }
 
-/* Schedule a new login if a channel was prohibited. sshd decides at login which ports a session may
- * use, and permits none while the member's server is stopped. Only a new session can reach the
- * server once it has started. */
-void bastion_listed_note_channel(struct bastion_host *h, bool permitted)
+/* sshd decides at login which ports a session may use, and permits none while the member's server
+ * is stopped. Only a new session can reach the server once it has started, so a login has worked
+ * only if sshd permits a channel. */
+void bastion_listed_note_channel(struct bastion_host *h, const char *prohibited)
 {
     struct bastion_listed *l = &h->listed;
-    if (permitted) {
-        l->relogin_ns = 0;
-        l->relogins = 0;
-    } else if (!l->relogin_ns) {
-        l->relogins += l->relogins < RELOGIN_MS_MAX / RELOGIN_STEP_MS;
-        l->relogin_ns = now_ns(h) + (uint64_t)l->relogins * RELOGIN_STEP_MS * NS_PER_MS;
+    struct link_outcome outcome = link_outcome(h->link);
+    struct err failure = {0};
+    if (l->channels == (prohibited ? BASTION_PROHIBITED : BASTION_PERMITTED))
+        return;
+    l->channels = prohibited ? BASTION_PROHIBITED : BASTION_PERMITTED;
+    if (prohibited) {
+        outcome.result = SSH_ATTEMPT_FAILED;
+        err_set(&failure, RC_CLOSED, "%s", prohibited);
     }
+    pause_end(h->bastion->env, h->name, outcome, prohibited ? &failure : NULL);
 }
 
 bool bastion_listed_needs_login(const struct bastion_host *h)
 {
-    return h->listed.relogin_ns && now_ns(h) >= h->listed.relogin_ns &&
-           ssh_session_facts(link_session(h->link))->channels == 0;
+    return h->listed.channels == BASTION_PROHIBITED &&
+           ssh_session_facts(link_session(h->link))->channels == 0 &&
+           pause_is_over(h->bastion->env, h->name, bastion_host_share(h));
 }

@@ -54,21 +54,6 @@ bool bastion_refresh_begin(struct bastion *b)
     return r->running;
 }
 
-static void finish(struct bastion *b)
-{
-    struct bastion_refresh *r = &b->refresh;
-    (void)pthread_join(r->thread, NULL);
-    r->running = false;
-    r->failures = r->failed ? r->failures + (r->failures < DOUBLINGS_MAX) : 0;
-    r->allowed_ns = in_ms(b, (uint64_t)BASTION_BACKOFF_MS << r->failures);
-    r->due_ns = in_ms(b, BASTION_REFRESH_MS);
-    list_each (item, &b->hosts) {
-        struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
-        h->retry_ns = 0;
-        env_after(b->env, &h->soon, 0);
-    }
-}
-
 /* Report whether the host list and the user's certificate should be updated early. That is so if:
  * - A host failed for a reason other than rejecting the user.
  * - One host rejects the user while another works. If all hosts reject the user, an update would
@@ -92,6 +77,20 @@ static bool has_trouble(struct bastion *b)
         rejected |= h->rejected;
     }
     return works && rejected;
+}
+
+static void finish(struct bastion *b)
+{
+    struct bastion_refresh *r = &b->refresh;
+    (void)pthread_join(r->thread, NULL);
+    r->running = false;
+    r->failures = r->failed ? r->failures + (r->failures < DOUBLINGS_MAX) : 0;
+    uint64_t pause_ms = (uint64_t)BASTION_BACKOFF_MS << r->failures;
+    /* Each refresh is a login, so a member that stays down must not cause one every few seconds. */
+    r->allowed_ns = in_ms(b, has_trouble(b) ? max_u64(pause_ms, SSH_RETRY_WINDOW_MS) : pause_ms);
+    r->due_ns = in_ms(b, BASTION_REFRESH_MS);
+    list_each (item, &b->hosts)
+        bastion_host_hurry(CONTAINER_OF(item, struct bastion_host, item));
 }
 
 static void on_timer(struct timer *t)

@@ -9,10 +9,14 @@
 
 bool host_list_is_named(const struct tunnel_url *url);
 
-/* Like tunnel_url_resolve_host. If the host is not listed, (*out)->pinned_host_key is NULL. *stamp
- * changes whenever the host's entry or the user's certificate does. */
+struct host_list_facts {
+    uint64_t stamp;        /* changes whenever the host's entry or the user's certificate does */
+    bool has_this_machine; /* one of the listed hosts is an address of this machine */
+};
+
+/* Like tunnel_url_resolve_host. If the host is not listed, (*out)->pinned_host_key is NULL. */
 MUST_USE enum rc host_list_resolve(const struct tunnel_url *url, const char *name,
-                                   struct arena *arena, struct sshconf_host **out, uint64_t *stamp,
-                                   struct err *err);
+                                   struct arena *arena, struct sshconf_host **out,
+                                   struct host_list_facts *facts, struct err *err);
 
 #endif

@@ -20,7 +20,8 @@ struct server_conn {
     const struct sshconf_host *host;
     struct link *link;
     struct timer retry;
-    struct backoff backoff;
+    struct ssh_retry history;
+    bool is_hub;
     uint32_t failures; /* failed attempts since the last login */
     uint64_t logins;
     uint64_t since_ns; /* when the host last connected or disconnected */

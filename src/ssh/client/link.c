@@ -15,8 +15,10 @@
 #include "ssh/proto/client.h"
 #include "ssh/proto/request.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define LOOK_S 5u /* seconds between checks whether a connection step has timed out */
 
@@ -41,6 +43,7 @@ struct link {
     uint64_t step_ns;            /* when the current step of connecting or logging in began */
     bool greeted;                /* the server's version string had arrived at the last check */
     bool ready;
+    struct link_outcome outcome;
     enum rc rc; /* the first error that ended the link */
     char *why;  /* text for `rc`; NULL while the link has not failed */
 };
@@ -157,6 +160,8 @@ static void check_step_timeout(struct link *l)
     uint64_t until_ns = l->step_ns + (uint64_t)step_limit_s(l) * NS_PER_S;
     uint64_t look_ns = now_ns + (uint64_t)LOOK_S * NS_PER_S;
     if (now_ns >= until_ns) {
+        if (l->dial)
+            l->outcome.result = SSH_ATTEMPT_UNANSWERED;
         give_up(l, RC_TIMEOUT, too_late(l));
         return;
     }
@@ -194,6 +199,12 @@ static void begin_step(struct link *l)
 
 /* ---- The session ---- */
 
+static void note_greeting(struct link *l)
+{
+    l->outcome.is_greeted |= *ssh_session_facts(l->session)->version != '\0';
+    l->outcome.is_hub |= ssh_client_denial(l->session).is_hub;
+}
+
 static void on_ordered(void *arg, const char *algorithms)
 {
     struct link *l = arg;
@@ -223,6 +234,7 @@ static void on_host_key(void *arg, struct slice blob)
 {
     struct link *l = arg;
     const struct ssh_facts *facts = ssh_session_facts(l->session);
+    note_greeting(l);
     debug(l, mem_printf("Remote version %s", facts->version));
     debug(l, mem_printf("kex: algorithm: %s", facts->kex));
     debug(l, mem_printf("kex: host key algorithm: %s", facts->host_key));
@@ -260,6 +272,7 @@ static void on_ready(void *arg)
     if (l->why)
         return;
     l->ready = true;
+    l->outcome.result = SSH_ATTEMPT_WORKED;
     timer_stop(l->env->timers, &l->timer);
     keyring_offer_free(l->offer);
     l->offer = NULL;
@@ -335,13 +348,30 @@ static bool is_denial(enum rc rc, const char *why)
     return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
 }
 
+/* Report whether sshd has closed the connection instead of answering a signed login request. sshd
+ * does so if PAM refuses the account. */
+static bool is_closed_on_login(const struct link *l, enum rc rc)
+{
+    return rc == RC_CLOSED && !l->why && l->user_key.n > 0 && !ssh_client_denial(l->session).is_hub;
+}
+
 static void on_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
     /* do not wait to flush to a dead peer */
     if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT))
         io_conn_abort(l->conn);
-    if (l->offer && is_denial(rc, why))
+    note_greeting(l);
+    bool is_refused = l->offer && (is_denial(rc, why) || is_closed_on_login(l, rc));
+    if (is_refused)
+        l->outcome.result = SSH_ATTEMPT_REFUSED;
+    if (is_refused && rc == RC_CLOSED)
+        finish(l, RC_PERMISSION,
+               mem_printf("Connection closed by %s port %u\n"
+                          "sshd " LINK_CLOSED_ON_LOGIN " as %s; its log has the cause, such as a "
+                          "PAM rule or an expired account.",
+                          l->addr.name, l->addr.port, l->opt.host->user));
+    else if (is_refused)
         finish(l, RC_PERMISSION, with_keys(l, rc, in_words(l, rc, why)));
     else
         finish(l, rc, l->why ? NULL : in_words(l, rc, why));
@@ -399,6 +429,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
 static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
+    if (strcasecmp(why, strerrordesc_np(ECONNREFUSED)) != 0)
+        l->outcome.result = SSH_ATTEMPT_UNANSWERED;
     if (rc == RC_NOT_FOUND && !l->opt.host->proxy_url)
         finish(l, rc, mem_printf("ssh: Could not resolve hostname %s: %s", l->addr.name, why));
     else
@@ -461,6 +493,8 @@ static void on_jump_refused(void *arg, enum ssh_refusal refusal, const char *tex
 static void on_jump_ready(void *arg)
 {
     struct link *l = arg;
+    l->outcome = l->jump->outcome;
+    l->outcome.result = SSH_ATTEMPT_FAILED;
     l->opening = direct_open(
         l->jump->session,
         &(struct direct_options){
@@ -473,6 +507,7 @@ static void on_jump_ready(void *arg)
 static void on_jump_closed(void *arg, enum rc rc, const char *why)
 {
     struct link *l = arg;
+    l->outcome = l->jump->outcome;
     l->jump = NULL;
     finish(l, rc, mem_strdup(why));
 }
@@ -508,7 +543,10 @@ struct link *link_open(const struct link_options *opt)
     struct link *l = mem_alloc(sizeof(*l));
     const struct sshconf_host *host = opt->host;
     struct err err = {0};
-    *l = (struct link){.opt = *opt, .env = io_loop_env(opt->loop), .timer.fire = on_timer};
+    *l = (struct link){.opt = *opt,
+                       .env = io_loop_env(opt->loop),
+                       .timer.fire = on_timer,
+                       .outcome.result = SSH_ATTEMPT_FAILED};
     debug(l, mem_printf("Connecting to %s port %u.", host->hostname, host->port));
     if (!address_set(slice_str(host->hostname), host->port, false, &l->addr))
         give_up(l, RC_INVALID, mem_strdup("hostname contains invalid characters"));
@@ -538,6 +576,11 @@ struct slice link_user_key(const struct link *l)
 struct io_sockaddr link_local_address(const struct link *l)
 {
     return l->conn && *l->peer ? io_conn_local(l->conn) : (struct io_sockaddr){0};
+}
+
+struct link_outcome link_outcome(const struct link *l)
+{
+    return l->outcome;
 }
 
 void link_close(struct link *l)

@@ -7,6 +7,7 @@
 #include "net/io/address.h"
 #include "net/io/loop.h"
 #include "ssh/client/keyring.h"
+#include "ssh/client/retry.h"
 #include "ssh/config/client.h"
 #include "ssh/proto/session.h"
 
@@ -18,6 +19,9 @@
  * out after LINK_STEP_S. */
 #define LINK_ANSWER_S 120u
 
+/* A part of the error if sshd closes the connection during the login. */
+#define LINK_CLOSED_ON_LOGIN "closed the connection during the login"
+
 struct link;
 
 struct link_options {
@@ -27,8 +31,8 @@ struct link_options {
     /* The session callbacks, except that `request` is never called. `closed` is always the last
      * callback, even if no session was established, and is never called from within link_open.
      *
-     * `closed` reports RC_FOREIGN if a host key is not trusted, RC_PERMISSION if no user key was
-     * accepted or the route is prohibited, and RC_INVALID for an unusable setting. Its text is
+     * `closed` reports RC_FOREIGN if a host key is not trusted, RC_PERMISSION if the login was
+     * refused or the route is prohibited, and RC_INVALID for an unusable setting. Its text is
      * ready to print and may have several lines, with OpenSSH's message first. */
     const struct ssh_session_ops *ops;
     void *arg;
@@ -45,6 +49,14 @@ struct slice link_user_key(const struct link *l);
 /* Return the local address of a ready link. The family is AF_UNSPEC if the link does not run on a
  * TCP connection to the host itself. */
 struct io_sockaddr link_local_address(const struct link *l);
+struct link_outcome {
+    enum ssh_retry_result result;
+    bool is_greeted; /* the host or a jump host has sent its version */
+    bool is_hub;     /* that version is moat's */
+};
+/* Return what the link's attempt means for the next one. Call this once the link is ready, or from
+ * `closed`. */
+struct link_outcome link_outcome(const struct link *l);
 /* Close the link. `closed` is called with RC_CANCELED, in this loop iteration or a later one. */
 void link_close(struct link *l);
 

@@ -1,15 +1,18 @@
 #include "ssh/client/tunnel.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
+#include "core/cli/environment.h"
 #include "core/os/notify.h"
 #include "core/os/process.h"
 #include "ssh/client/inner.h"
+#include "ssh/client/pause.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#define STEADY_NS (2ull * NS_PER_S)  /* a shorter session does not reset the backoff */
+#define STEADY_NS (2ull * NS_PER_S)  /* a shorter session counts as a failure */
 #define LOOK_NS   (5ull * NS_PER_MS) /* interval between checks of closing channels */
 
 static void notify(const struct tunnel *t, const char *state)
@@ -45,10 +48,18 @@ static bool is_refusal(enum rc rc)
     return rc == RC_FOREIGN || rc == RC_PERMISSION || rc == RC_UNSUPPORTED || rc == RC_INVALID;
 }
 
+/* Report whether sshd has refused the login of a systemd service. If the tunnel exited, systemd
+ * would restart it within seconds, until fail2ban bans this machine. */
+static bool is_refused_service(const struct server_conn *u)
+{
+    return u->history.result == SSH_ATTEMPT_REFUSED && u->history.host == SSH_HOST_DEFENDED &&
+           u->tunnel->opt.reconnect && environment_get("NOTIFY_SOCKET");
+}
+
 static bool tries_again(const struct server_conn *u, enum rc rc)
 {
     const struct tunnel_options *opt = &u->tunnel->opt;
-    if (u->logins > 0)
+    if (u->logins > 0 || is_refused_service(u))
         return opt->reconnect;
     return !is_refusal(rc) && u->failures != opt->first_attempts;
 }
@@ -62,19 +73,28 @@ static bool is_overloaded(const struct server_conn *u, enum rc rc)
 
 static void try_later(struct server_conn *u, enum rc rc)
 {
-    struct tunnel *t = u->tunnel;
-    bool is_near = env_now_ns(t->env) - u->since_ns < (uint64_t)TUNNEL_EARLY_S * NS_PER_S;
-    bool is_counted = u->logins == 0 && t->opt.first_attempts > 0;
-    if (is_overloaded(u, rc)) {
-        is_near = false;
-        u->backoff.last_ms = TUNNEL_BACKOFF_MS_LATE;
-    }
-    if ((is_refusal(rc) || is_counted) && u->backoff.last_ms < TUNNEL_BACKOFF_MS_EARLY)
-        u->backoff.last_ms = TUNNEL_BACKOFF_MS_EARLY;
-    tunnel_back_off(t, &u->retry, &u->backoff,
-                    is_refusal(rc) ? TUNNEL_BACKOFF_MS_MAX
-                    : is_near      ? TUNNEL_BACKOFF_MS_EARLY
-                                   : TUNNEL_BACKOFF_MS_LATE);
+    struct env *env = u->tunnel->env;
+    uint64_t least_ms = TUNNEL_BACKOFF_MS_MIN;
+    if (is_overloaded(u, rc) || is_refusal(rc))
+        least_ms = TUNNEL_BACKOFF_MS_LATE;
+    /* As in ssh, the few attempts of ConnectionAttempts are about a second apart. */
+    bool is_counted = u->logins == 0 && u->tunnel->opt.first_attempts > 0;
+    if (is_counted)
+        least_ms = max_u64(least_ms, TUNNEL_BACKOFF_MS_EARLY);
+    uint64_t least_ns = env_now_ns(env) + rng_between(env->rng, least_ms / 2, least_ms) * NS_PER_MS;
+    uint64_t due_ns = is_counted ? 0 : ssh_retry_due_ns(&u->history, SSH_SHARE_CLIENT);
+    timer_start(env->timers, &u->retry, max_u64(least_ns, due_ns));
+}
+
+static void note_outcome(struct server_conn *u)
+{
+    struct env *env = u->tunnel->env;
+    struct link_outcome outcome = link_outcome(u->link);
+    if (u->is_up && env_now_ns(env) - u->since_ns < STEADY_NS)
+        outcome.result = SSH_ATTEMPT_FAILED;
+    u->is_hub = outcome.is_greeted ? outcome.is_hub : u->is_hub;
+    u->history.host = pause_host_kind(u->host, u->is_hub);
+    ssh_retry_end(&u->history, outcome.result, env_now_ns(env), rng_below(env->rng, UINT32_MAX));
 }
 
 static void on_closed(void *arg, enum rc rc, const char *why)
@@ -82,11 +102,9 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     struct server_conn *u = arg;
     struct tunnel *t = u->tunnel;
     bool is_news = u->failures++ == 0 || strcmp(u->failure, why) != 0;
-    if (u->is_up) {
-        if (env_now_ns(t->env) - u->since_ns >= STEADY_NS)
-            backoff_reset(&u->backoff);
+    note_outcome(u);
+    if (u->is_up)
         u->since_ns = env_now_ns(t->env);
-    }
     u->link = NULL;
     u->is_up = u->has_begun = false;
     free(u->failure);
@@ -98,7 +116,14 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     tunnel_log(t, is_news ? SSHCONF_LOG_ERROR : SSHCONF_LOG_DEBUG, "%s", why);
     if (!tries_again(u, rc))
         return;
-    if (u->failures == 1)
+    if (is_refused_service(u)) /* otherwise, systemd's start timeout would restart the tunnel */
+        notify(t, NOTIFY_READY);
+    if (u->history.refusals == 1 && u->history.host == SSH_HOST_DEFENDED)
+        tunnel_log(t, SSHCONF_LOG_INFO,
+                   "Reconnecting to %s in 5 minutes or more, to avoid a ban. To try now, restart "
+                   "the tunnel.",
+                   u->host->alias);
+    else if (u->failures == 1)
         tunnel_log(t, SSHCONF_LOG_INFO, "Reconnecting to %s.", u->host->alias);
     try_later(u, rc);
 }
@@ -111,9 +136,11 @@ static void connect_now(struct timer *retry)
                                                .notice = forwards_on_notice};
     struct server_conn *u = CONTAINER_OF(retry, struct server_conn, retry);
     const struct tunnel *t = u->tunnel;
-    if (!t->is_over)
-        u->link = link_open(&(struct link_options){
-            .loop = t->loop, .host = u->host, .keyring = t->keyring, .ops = &ops, .arg = u});
+    if (t->is_over)
+        return;
+    ssh_retry_begin(&u->history, env_now_ns(t->env));
+    u->link = link_open(&(struct link_options){
+        .loop = t->loop, .host = u->host, .keyring = t->keyring, .ops = &ops, .arg = u});
 }
 
 /* Report readiness and start the remote command. This happens after all forward requests are

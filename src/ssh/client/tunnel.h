@@ -11,15 +11,16 @@
 /* ssh's exit status for any failure other than the remote command's */
 #define TUNNEL_FAILED 255
 
-/* first delay between connection attempts; the delay doubles after each attempt */
+/* The retry function (ssh/client/retry.h) decides when to reconnect. The next two values are
+ * lower limits, each randomized between half and all of the value. */
 #define TUNNEL_BACKOFF_MS_MIN 50u
-/* maximum delay between connection attempts in the first TUNNEL_EARLY_S seconds of an outage */
+#define TUNNEL_BACKOFF_MS_LATE                                                                     \
+    10000u /* if the host is overloaded, or one side rejects the other                             \
+            */
+/* maximum delay between requests for a forward in the first TUNNEL_EARLY_S seconds of a session */
 #define TUNNEL_BACKOFF_MS_EARLY 800u
-/* how long to retry quickly, in case the host is only restarting */
-#define TUNNEL_EARLY_S 120u
-/* maximum delay between connection attempts later in an outage */
-#define TUNNEL_BACKOFF_MS_LATE 10000u
-/* maximum delay between attempts if the host is reachable but denies the request */
+#define TUNNEL_EARLY_S          120u
+/* maximum delay between later requests for a forward */
 #define TUNNEL_BACKOFF_MS_MAX 30000u
 /* maximum number of forwarded connections that may wait until an SSH host is connected */
 #define TUNNEL_WAITING_MAX 512u

@@ -1,5 +1,6 @@
 foreach name : [
   'link',
+  'retry',
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',

@@ -1,0 +1,143 @@
+#include "ssh/client/retry.h"
+
+#include "core/base/cc.h"
+#include "core/base/compare.h"
+#include "core/env/env.h"
+
+#include <string.h>
+
+#define QUICK_MS_MIN 50u
+#define SECOND_MS    1000u /* the pause after the first failure */
+/* A host without bans is retried after this long for each refusal, up to three times as long. */
+#define REFUSAL_STEP_MS 10000u
+#define REFUSAL_STEPS   3u
+/* After this many wakes without a success, one is accepted per WAKE_MS. Otherwise a member that
+ * restarts in a loop would keep its own firewall closed. */
+#define WAKES_FREE 2u
+#define WAKE_MS    120000u
+/* A member that boots connects just after its sshd has started. If that sshd has refused a login
+ * so recently, the connection is no sign of a repair. */
+#define SAME_START_MS 15000u
+
+static const struct share {
+    uint32_t pause_ms;
+    uint32_t refusals; /* in SSH_RETRY_REFUSAL_WINDOW_MS, without a wake */
+} shares[] = {
+    [SSH_SHARE_CLIENT] = {SSH_RETRY_CLIENT_MS, 2},
+    [SSH_SHARE_MEMBER] = {SSH_RETRY_MEMBER_MS, 2},
+    [SSH_SHARE_BESIDE_MEMBER] = {SSH_RETRY_BESIDE_MEMBER_MS, 1},
+};
+
+/* An event that has never happened delays nothing. */
+static uint64_t after(uint64_t event_ns, uint64_t ms)
+{
+    return event_ns ? event_ns + ms * NS_PER_MS : 0;
+}
+
+static void push(uint64_t *times, size_t n, uint64_t now_ns)
+{
+    memmove(times + 1, times, (n - 1) * sizeof(*times));
+    times[0] = now_ns;
+}
+
+/* ---- The decision ---- */
+
+static uint64_t burst_due_ns(const struct ssh_retry *r)
+{
+    return r->host == SSH_HOST_DEFENDED
+               ? after(r->attempts_ns[SSH_RETRY_BURST - 1], SSH_RETRY_WINDOW_MS)
+               : 0;
+}
+
+static uint64_t refusal_due_ns(const struct ssh_retry *r, const struct share *share)
+{
+    if (r->host != SSH_HOST_DEFENDED)
+        return r->woken ? 0
+                        : after(r->ended_ns, min_u64(r->refusals, REFUSAL_STEPS) * REFUSAL_STEP_MS);
+    uint32_t limit = share->refusals + r->woken;
+    uint64_t room_ns = after(r->refusals_ns[limit - 1], SSH_RETRY_REFUSAL_WINDOW_MS);
+    return max_u64(room_ns, r->woken ? burst_due_ns(r)
+                                     : after(r->ended_ns, SSH_RETRY_REFUSAL_WINDOW_MS / limit));
+}
+
+static bool is_quick(const struct ssh_retry *r)
+{
+    bool is_recent = r->ended_ns - r->failing_ns < (uint64_t)SSH_RETRY_QUICK_S * NS_PER_S;
+    return r->host == SSH_HOST_EXEMPT ||
+           (is_recent && (r->host == SSH_HOST_HUB || r->result == SSH_ATTEMPT_UNANSWERED));
+}
+
+/* The pause doubles with each failure. It is between half and all of that value, so that clients
+ * that lose a host together do not return together. */
+static uint64_t quick_pause_ms(const struct ssh_retry *r)
+{
+    uint64_t ms =
+        min_u64((uint64_t)QUICK_MS_MIN << min_u64(r->failures - 1, 8), SSH_RETRY_QUICK_MS_MAX);
+    return ms / 2 + ms * r->jitter / 2000;
+}
+
+uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
+{
+    if (r->failures == 0)
+        return burst_due_ns(r);
+    if (r->result == SSH_ATTEMPT_REFUSED)
+        return refusal_due_ns(r, &shares[share]);
+    if (is_quick(r))
+        return r->woken ? 0 : after(r->ended_ns, quick_pause_ms(r));
+    /* A block ends only when the machine's programs together are slow enough. */
+    bool is_long = r->ended_ns - r->failing_ns >= (uint64_t)SSH_RETRY_LONG_S * NS_PER_S;
+    uint64_t ms = (uint64_t)shares[share].pause_ms << (is_long && share != SSH_SHARE_MEMBER);
+    uint64_t regular_ns = after(r->begun_ns, ms + ms * r->jitter / 10000);
+    if (r->woken)
+        return min_u64(regular_ns, burst_due_ns(r));
+    if (r->failures == 1)
+        return min_u64(regular_ns, max_u64(after(r->ended_ns, SECOND_MS), burst_due_ns(r)));
+    return regular_ns;
+}
+
+/* ---- The history ---- */
+
+void ssh_retry_begin(struct ssh_retry *r, uint64_t now_ns)
+{
+    push(r->attempts_ns, ARRAY_LEN(r->attempts_ns), now_ns);
+    r->begun_ns = now_ns;
+    r->woken = false;
+}
+
+void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t now_ns,
+                   uint64_t random)
+{
+    if (result == SSH_ATTEMPT_UNANSWERED) {
+        memmove(r->attempts_ns, r->attempts_ns + 1, SSH_RETRY_BURST * sizeof(*r->attempts_ns));
+        r->attempts_ns[SSH_RETRY_BURST] = 0;
+    }
+    if (result == SSH_ATTEMPT_REFUSED)
+        push(r->refusals_ns, ARRAY_LEN(r->refusals_ns), now_ns);
+    if (result == SSH_ATTEMPT_WORKED) {
+        r->woken = false;
+        r->wakes = 0;
+    }
+    if (r->failures == 0)
+        r->failing_ns = now_ns;
+    r->failures = result == SSH_ATTEMPT_WORKED ? 0 : r->failures + (r->failures < UINT32_MAX);
+    r->refusals = result == SSH_ATTEMPT_REFUSED ? r->refusals + 1 : 0;
+    r->result = result;
+    r->ended_ns = now_ns;
+    r->jitter = (uint32_t)(random % 1000);
+}
+
+void ssh_retry_wake(struct ssh_retry *r, uint64_t now_ns)
+{
+    bool is_limited = r->host == SSH_HOST_DEFENDED && r->wakes >= WAKES_FREE;
+    if (r->woken || (is_limited && now_ns < after(r->woken_ns, WAKE_MS)))
+        return;
+    r->woken = true;
+    r->woken_ns = now_ns;
+    r->wakes += r->wakes < WAKES_FREE;
+}
+
+void ssh_retry_note_return(struct ssh_retry *r, uint64_t now_ns)
+{
+    if (r->result != SSH_ATTEMPT_REFUSED || now_ns >= after(r->ended_ns, SAME_START_MS))
+        ssh_retry_wake(r, now_ns);
+}

@@ -1,0 +1,85 @@
+"""Members and clients of a cluster from `moat init --ssh` stay within the limits of a defended sshd.
+
+tests/unit/ssh/client/retry.c has the pauses themselves, and tests/deb runs the real ufw and fail2ban.
+"""
+
+import time
+
+from harness import WAIT_S, check, has, same, test, wait_for
+from ssh_site import HEALTH, eventually, refused, with_client
+
+DENY = ("printf '%s\\n' 'account [success=1 default=ignore] pam_succeed_if.so user = root' "
+        "'account requisite pam_deny.so' | cat - /etc/pam.d/sshd >pam && cp pam /etc/pam.d/sshd")
+# A program that retried once a second would make ten attempts in this time. A slow machine makes
+# fewer, so the upper limits below hold at any speed.
+OBSERVE_S = 10
+
+
+def reject(site, host, *sources):
+    """Reject new connections to port 22 from these hosts, as ufw does, and count them."""
+    rules = "".join(f"add rule ip limit22 in ip saddr {site.address(name)} tcp dport 22 "
+                    f'tcp flags == syn counter reject comment "{name}"; ' for name in sources)
+    site.sh(host, "nft 'add table ip limit22; "
+                  "add chain ip limit22 in { type filter hook input priority 0; }; " + rules + "'")
+
+
+def rejected(site, host, source):
+    line = site.sh(host, f"nft list table ip limit22 | grep 'comment \"{source}\"'")
+    return int(line.split("packets ")[1].split()[0])
+
+
+def cut_sessions(site, host, *sources):
+    """End the processes of sshd that serve these hosts."""
+    for name in sources:
+        site.sh(host, f"kill $(ss -Htnp sport = :22 dst {site.address(name)} | "
+                      "grep -o 'pid=[0-9]*' | cut -d= -f2)")
+
+
+@test("a member and a local port that port 22 rejects make few attempts, and return by themselves", tier="ci")
+def rejected_connections(scratch):
+    site = with_client(scratch, "one", "two", "three")
+    site.sh("app", "moat join --ssh --listen 12379")
+    for source in ("one", "app"):
+        eventually(site, "two", f"ss -Htn sport = :22 dst {site.address(source)} | grep .")
+    reject(site, "two", "one", "app")
+    begun = time.monotonic()
+    cut_sessions(site, "two", "one", "app")
+    wait_for(lambda: rejected(site, "two", "one") and rejected(site, "two", "app"), 2 * WAIT_S, "attempts")
+    time.sleep(OBSERVE_S)
+    for source in ("one", "app"):
+        count = rejected(site, "two", source)
+        check(count <= 3 + (time.monotonic() - begun) / 10, source, count)
+    site.sh("two", "nft delete table ip limit22")
+    eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.1 | grep .")
+    eventually(site, "two", HEALTH)
+
+
+@test("a command that port 22 rejects names the rate limit and --listen, and tries at most twice", tier="ci")
+def rejected_command(scratch):
+    site = with_client(scratch, "one")
+    reject(site, "one", "app")
+    refused(site, "app", "moat ctl get a", "Connection refused", "rate limit", "--listen")
+    check(rejected(site, "one", "app") <= 2, rejected(site, "one", "app"))
+
+
+@test("a login that PAM refuses is not repeated by a command or by a member", tier="ci")
+def refused_by_pam(scratch):
+    site = with_client(scratch, "one", "two", "three")
+    sshd = site.sshd["two"]
+
+    def logins(source):
+        return sshd.log().count(f"Failed publickey for moat-forward from {site.address(source)} ")
+
+    site.sh("two", DENY + " && echo 'LogLevel VERBOSE' >/etc/ssh/sshd_config.d/log.conf && kill -HUP 1")
+    sshd.logs_exactly(3, "Server listening on 0.0.0.0")
+    refused(site, "app", "moat ctl --endpoints https://10.0.0.2:2379 get a",
+            "closed the connection during the login", "moat doctor")
+    same(logins("app"), 1)
+    cut_sessions(site, "two", "three")
+    wait_for(lambda: logins("three"), 2 * WAIT_S, "the member's login")
+    time.sleep(2 * OBSERVE_S)
+    same(logins("three"), 1)
+    has(site.log("three"), "sshd on 10.0.0.2 closed the connection during the login")
+    # The connection from the restarted member ends a pause of five minutes.
+    site.sh("two", "sed -i 1,2d /etc/pam.d/sshd && systemctl restart moat")
+    eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")

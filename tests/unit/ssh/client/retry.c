@@ -1,0 +1,290 @@
+/* The retry function against models of ufw's limit and of fail2ban, with their default settings. */
+#include "ssh/client/retry.h"
+
+#include "core/base/cc.h"
+#include "core/base/rng.h"
+#include "core/env/env.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define STEP_MS  100u
+#define START_MS 1000000u
+#define SEEDS    50u
+#define HOUR_S   3600u
+
+struct events {
+    uint64_t at_ms[8192];
+    size_t n;
+};
+
+struct program {
+    enum ssh_retry_share share;
+    struct ssh_retry retry;
+    bool connected;
+    uint64_t last_ms, longest_pause_ms;
+};
+
+/* One host, and the programs of one machine that connect to it. */
+struct world {
+    struct rng rng;
+    uint64_t now_ms;
+    enum ssh_retry_result sshd; /* the answer to a connection that passes the firewall */
+    struct events counted;      /* by ufw */
+    struct events refusals;
+    unsigned attempts, blocked;
+    bool banned;
+    struct program programs[3];
+    size_t n;
+};
+
+static void add(struct events *e, uint64_t now_ms)
+{
+    assert_true(e->n < ARRAY_LEN(e->at_ms));
+    e->at_ms[e->n++] = now_ms;
+}
+
+static size_t recent(const struct events *e, uint64_t now_ms, uint64_t s)
+{
+    size_t n = 0;
+    while (n < e->n && now_ms - e->at_ms[e->n - 1 - n] <= s * 1000)
+        n++;
+    return n;
+}
+
+static bool passes_ufw(struct world *w)
+{
+    add(&w->counted, w->now_ms);
+    if (recent(&w->counted, w->now_ms, 30) < 6)
+        return true;
+    add(&w->counted, w->now_ms);
+    w->blocked++;
+    return false;
+}
+
+static void attempt(struct world *w, struct program *p)
+{
+    enum ssh_retry_result result = w->sshd;
+    if (result != SSH_ATTEMPT_UNANSWERED && !passes_ufw(w))
+        result = SSH_ATTEMPT_FAILED;
+    if (result == SSH_ATTEMPT_REFUSED)
+        add(&w->refusals, w->now_ms);
+    w->banned |= recent(&w->refusals, w->now_ms, 600) >= 5;
+    w->attempts++;
+    if (p->last_ms && w->now_ms - p->last_ms > p->longest_pause_ms)
+        p->longest_pause_ms = w->now_ms - p->last_ms;
+    p->last_ms = w->now_ms;
+    p->connected = result == SSH_ATTEMPT_WORKED;
+    ssh_retry_begin(&p->retry, w->now_ms * NS_PER_MS);
+    ssh_retry_end(&p->retry, result, w->now_ms * NS_PER_MS, rng_below(&w->rng, UINT32_MAX));
+}
+
+static void run_ms(struct world *w, uint64_t ms)
+{
+    for (uint64_t end_ms = w->now_ms + ms; w->now_ms < end_ms; w->now_ms += STEP_MS)
+        for (struct program *p = w->programs; p < w->programs + w->n; p++)
+            if (!p->connected && ssh_retry_due_ns(&p->retry, p->share) <= w->now_ms * NS_PER_MS)
+                attempt(w, p);
+}
+
+static void run(struct world *w, uint64_t s)
+{
+    run_ms(w, s * 1000);
+}
+
+static void world_init(struct world *w, uint64_t seed, enum ssh_retry_result sshd)
+{
+    *w = (struct world){.now_ms = START_MS, .sshd = sshd};
+    rng_seed(&w->rng, seed);
+}
+
+static struct program *start(struct world *w, enum ssh_retry_share share)
+{
+    w->programs[w->n].share = share;
+    return &w->programs[w->n++];
+}
+
+static void member_returns(struct world *w)
+{
+    ssh_retry_note_return(&w->programs[0].retry, w->now_ms * NS_PER_MS);
+}
+
+static void a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 4 * SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_FAILED);
+        const struct program *member = start(&w, SSH_SHARE_MEMBER);
+        run(&w, rng_below(&w.rng, 20));
+        member_returns(&w);
+        run(&w, rng_below(&w.rng, 300));
+        w.sshd = SSH_ATTEMPT_WORKED;
+        run(&w, 12);
+        assert_true(member->connected);
+        assert_int_equal(w.blocked, 0);
+        assert_true(member->longest_pause_ms <= 12000);
+    }
+}
+
+static void a_connection_from_the_member_ends_the_pause(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_FAILED);
+    const struct program *member = start(&w, SSH_SHARE_MEMBER);
+    run(&w, 600);
+    while (member->last_ms + STEP_MS < w.now_ms)
+        run_ms(&w, STEP_MS);
+    w.sshd = SSH_ATTEMPT_WORKED;
+    run(&w, 1);
+    assert_false(member->connected);
+    member_returns(&w);
+    run_ms(&w, STEP_MS);
+    assert_true(member->connected);
+}
+
+/* The administrator causes the block. The member keeps connecting, as if it restarted in a loop. */
+static void a_block_ends_although_all_programs_of_a_machine_keep_trying(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 2 * SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_FAILED);
+        start(&w, seed % 2 ? SSH_SHARE_MEMBER : SSH_SHARE_CLIENT);
+        while (w.n < (seed % 2 ? 3u : 2u)) {
+            run(&w, rng_below(&w.rng, 60));
+            start(&w, seed % 2 ? SSH_SHARE_BESIDE_MEMBER : SSH_SHARE_CLIENT);
+        }
+        for (unsigned i = 0; i < 10; i++)
+            (void)passes_ufw(&w);
+        w.sshd = SSH_ATTEMPT_WORKED;
+        for (unsigned s = 0; s < 300; s++) {
+            member_returns(&w);
+            run(&w, 1);
+        }
+        for (size_t i = 0; i < w.n; i++)
+            assert_true(w.programs[i].connected);
+    }
+}
+
+static void refused_logins_of_a_machine_cause_no_ban(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_REFUSED);
+        start(&w, seed % 2 ? SSH_SHARE_MEMBER : SSH_SHARE_CLIENT);
+        while (w.n < (seed % 2 ? 3u : 2u)) {
+            run(&w, rng_below(&w.rng, 600));
+            start(&w, seed % 2 ? SSH_SHARE_BESIDE_MEMBER : SSH_SHARE_CLIENT);
+        }
+        run(&w, HOUR_S);
+        assert_false(w.banned);
+        w.sshd = SSH_ATTEMPT_WORKED;
+        run(&w, 306);
+        assert_true(w.programs[0].connected);
+    }
+}
+
+static void a_member_that_restarts_in_a_loop_causes_no_ban(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_REFUSED);
+    start(&w, SSH_SHARE_MEMBER);
+    start(&w, SSH_SHARE_BESIDE_MEMBER);
+    for (unsigned s = 0; s < HOUR_S; s += 5) {
+        member_returns(&w);
+        run(&w, 5);
+    }
+    assert_false(w.banned);
+}
+
+static void a_restart_after_a_repair_ends_the_pause_after_a_refusal(void **state)
+{
+    (void)state;
+    for (uint64_t s = 20; s < HOUR_S; s += 97) {
+        struct world w;
+        world_init(&w, s, SSH_ATTEMPT_REFUSED);
+        const struct program *member = start(&w, SSH_SHARE_MEMBER);
+        run(&w, 2);
+        member_returns(&w); /* the boot that has caused the refusal */
+        run(&w, s);
+        if (w.now_ms - member->last_ms < 15000)
+            run(&w, 15);
+        w.sshd = SSH_ATTEMPT_WORKED;
+        member_returns(&w);
+        run_ms(&w, STEP_MS);
+        assert_true(member->connected);
+    }
+}
+
+static void sessions_that_end_at_once_leave_room_for_the_administrator(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_WORKED);
+    struct program *client = start(&w, SSH_SHARE_CLIENT);
+    for (unsigned s = 0; s < 600; s++) {
+        client->connected = false;
+        run(&w, 1);
+        assert_true(recent(&w.counted, w.now_ms, 30) <= 4);
+    }
+    assert_true(w.attempts > 60);
+}
+
+static unsigned attempts_in_a_minute(struct world *w)
+{
+    unsigned before = w->attempts;
+    run(w, 60);
+    return w->attempts - before;
+}
+
+static void a_silent_host_or_a_hub_is_retried_quickly_for_two_minutes(void **state)
+{
+    (void)state;
+    for (unsigned hub = 0; hub <= 1; hub++) {
+        struct world w;
+        world_init(&w, 1, hub ? SSH_ATTEMPT_FAILED : SSH_ATTEMPT_UNANSWERED);
+        struct program *client = start(&w, SSH_SHARE_CLIENT);
+        client->retry.host = hub ? SSH_HOST_HUB : SSH_HOST_DEFENDED;
+        run(&w, 120);
+        assert_true(client->longest_pause_ms <= SSH_RETRY_QUICK_MS_MAX);
+        run(&w, 2);
+        assert_in_range(attempts_in_a_minute(&w), 1, 2);
+        w.sshd = SSH_ATTEMPT_WORKED;
+        run(&w, 36);
+        assert_true(client->connected);
+    }
+}
+
+static void an_exempt_host_is_always_retried_quickly(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_FAILED);
+    struct program *client = start(&w, SSH_SHARE_CLIENT);
+    client->retry.host = SSH_HOST_EXEMPT;
+    run(&w, 600);
+    assert_true(client->longest_pause_ms <= SSH_RETRY_QUICK_MS_MAX);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked),
+        cmocka_unit_test(a_connection_from_the_member_ends_the_pause),
+        cmocka_unit_test(a_block_ends_although_all_programs_of_a_machine_keep_trying),
+        cmocka_unit_test(refused_logins_of_a_machine_cause_no_ban),
+        cmocka_unit_test(a_member_that_restarts_in_a_loop_causes_no_ban),
+        cmocka_unit_test(a_restart_after_a_repair_ends_the_pause_after_a_refusal),
+        cmocka_unit_test(sessions_that_end_at_once_leave_room_for_the_administrator),
+        cmocka_unit_test(a_silent_host_or_a_hub_is_retried_quickly_for_two_minutes),
+        cmocka_unit_test(an_exempt_host_is_always_retried_quickly),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
