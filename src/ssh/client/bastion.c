@@ -104,13 +104,29 @@ static struct bastion_host *find_host(struct bastion *b, struct bastion_dial *d)
     return NULL;
 }
 
+/* Return NULL, and set d->failure, if the dial's SSH host must not be contacted. An untrusted host
+ * key is no final failure, because the list of hosts may be renewed. */
+static struct bastion_host *admit_host(struct bastion *b, struct bastion_dial *d)
+{
+    const char *why = b->avoid ? b->avoid(b->avoid_arg, d->ssh_host) : NULL;
+    if (why) {
+        err_set(&d->failure, RC_CLOSED, "%s", why);
+        return NULL;
+    }
+    struct bastion_host *h = find_host(b, d);
+    if (!h || !b->one_attempt || h->failure.rc == RC_OK || h->failure.rc == RC_FOREIGN)
+        return h;
+    d->failure = h->failure;
+    return NULL;
+}
+
 static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
 {
     struct bastion *b = bastion_of(r);
     struct bastion_dial *d = mem_alloc(sizeof(*d));
     *d = (struct bastion_dial){.opt = *opt};
     bool needs_session = choose_ssh_host(b, d) == RC_OK && b->command.n == 0;
-    struct bastion_host *h = needs_session ? find_host(b, d) : NULL;
+    struct bastion_host *h = needs_session ? admit_host(b, d) : NULL;
     if (h) {
         bastion_host_dial(h, d);
     } else {
@@ -296,6 +312,9 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
     b->accepts_unlisted = opt->accepts_unlisted;
     b->is_member = opt->is_member;
     b->fails_over = opt->fails_over;
+    b->one_attempt = opt->one_attempt;
+    b->avoid = opt->avoid;
+    b->avoid_arg = opt->avoid_arg;
     if (opt->refresh)
         bastion_refresh_init(b, opt);
     if (b->has_list && !opt->also_local)

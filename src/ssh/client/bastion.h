@@ -70,6 +70,11 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
      * thread, after trouble with a host and every BASTION_REFRESH_MS. */
     void (*refresh)(const char *dir);
     const char *refresh_dir;
+    /* After a failed login or a lost session, dials to that host fail with the same error. */
+    bool one_attempt;
+    /* Optional: returns the error for a host that must not be contacted, or NULL. */
+    const char *(*avoid)(void *arg, const char *host);
+    void *avoid_arg;
 };
 
 /* clang-format off */

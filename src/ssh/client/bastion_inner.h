@@ -40,6 +40,9 @@ struct bastion {
     bool accepts_unlisted;
     bool is_member;
     bool fails_over;
+    bool one_attempt;
+    const char *(*avoid)(void *arg, const char *host);
+    void *avoid_arg;
     bool try_names;
     bool unattended;
     bool draining;

@@ -83,7 +83,7 @@ void bastion_listed_note_channel(struct bastion_host *h, const char *prohibited)
 
 bool bastion_listed_needs_login(const struct bastion_host *h)
 {
-    return h->listed.channels == BASTION_PROHIBITED &&
+    return !h->bastion->one_attempt && h->listed.channels == BASTION_PROHIBITED &&
            ssh_session_facts(link_session(h->link))->channels == 0 &&
            pause_is_over(h->bastion->env, h->name, bastion_host_share(h));
 }
