@@ -72,7 +72,7 @@ static enum rc update_hub(const char *dir, const char *cluster, struct texts all
     return changed ? enrol_store_save(&store, err) : rc;
 }
 
-static bool default_hub_has_clients(void)
+bool hub_members_has_clients(void)
 {
     AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
     (void)!enrol_store_open(&store, ENROL_SYSTEM_HUB "/" ENROL_DIR, NULL);
@@ -82,18 +82,38 @@ static bool default_hub_has_clients(void)
     return false;
 }
 
-void hub_members_renew(void)
+void hub_members_ask(struct buf *urls)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    if (profile_read(&p, NULL, NULL) != RC_OK)
+        return;
+    struct url_list list = renew_ask_members(&p, RENEW_TIMEOUT_MS, &p.arena);
+    for (size_t i = 0; i < list.n; i++) {
+        buf_append_slice(urls, list.v[i]);
+        buf_append_u8(urls, '\n');
+    }
+}
+
+void hub_members_store(struct slice urls)
 {
     AUTO(profile_fini) struct profile p = {0};
     struct texts addresses = {0};
     struct err why = {0};
-    if (!default_hub_has_clients() || profile_read(&p, NULL, NULL) != RC_OK)
+    if (profile_read(&p, NULL, NULL) != RC_OK)
         return;
-    struct url_list urls = renew_ask_members(&p, RENEW_TIMEOUT_MS, &p.arena);
-    for (size_t i = 0; i < urls.n; i++)
-        add_url(&addresses, urls.v[i], &p.arena);
+    while (urls.n > 0)
+        add_url(&addresses, slice_take_until(&urls, '\n'), &p.arena);
     if (update_hub(ENROL_SYSTEM_HUB, p.settings.cluster, addresses, &why) != RC_OK)
         fprintf(stderr, "moat: cannot update the members' addresses at the hub: %s\n", why.text);
+}
+
+void hub_members_renew(void)
+{
+    AUTO(buf_fini) struct buf urls = {0};
+    if (!hub_members_has_clients())
+        return;
+    hub_members_ask(&urls);
+    hub_members_store(buf_slice(&urls));
 }
 
 /* ---- In the attendant ---- */

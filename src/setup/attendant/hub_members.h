@@ -6,8 +6,16 @@
 #ifndef MOAT_SETUP_ATTENDANT_HUB_MEMBERS_H
 #define MOAT_SETUP_ATTENDANT_HUB_MEMBERS_H
 
+#include "core/base/buf.h"
+
 /* As root, update the default hub for the cluster of the default client directory. A failure is
  * printed on standard error. */
 void hub_members_renew(void);
+
+/* The steps of hub_members_renew. Only hub_members_ask uses the network, and it needs no
+ * privileges. `urls` has one of the members' client URLs on each line. */
+bool hub_members_has_clients(void);
+void hub_members_ask(struct buf *urls);
+void hub_members_store(struct slice urls);
 
 #endif
