@@ -3,8 +3,10 @@
 #include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "ssh/proto/algorithms.h"
+#include "ssh/proto/cert.h"
 #include "ssh/proto/inner.h"
 #include "ssh/proto/pattern.h"
+#include "ssh/proto/revoked.h"
 
 #include <stdlib.h>
 
@@ -17,6 +19,7 @@ struct ssh_client {
     size_t tried;           /* number of keys tried so far */
     const char *offered;    /* algorithm of the key whose offer awaits a reply, or NULL */
     bool proving;           /* a signed request awaits its reply */
+    bool querying;          /* the query of ssh/proto/revoked.h awaits its reply */
     const char *algorithms; /* PubkeyAcceptedAlgorithms */
     bool unbound;           /* the user has disabled host-bound authentication */
     bool has_hostbound;     /* the server supports host-bound authentication */
@@ -101,7 +104,9 @@ static bool offer_next(struct ssh_client *c)
     struct slice blob;
     c->offered = NULL;
     while (!c->offered && (blob = c->ops->key(s->arg, c->tried)).n > 0) {
-        c->offered = algorithm_for(c, blob);
+        /* The query replaces the attempt with the plain key, which that account never accepts.
+         * fail2ban counts a connection that reaches MaxAuthTries. */
+        c->offered = c->querying && !ssh_is_cert(blob) ? NULL : algorithm_for(c, blob);
         c->tried++;
     }
     if (c->offered)
@@ -119,6 +124,19 @@ static enum rc continue_login(struct ssh_client *c, struct slice methods)
                     "Permission denied (%.200s)", ssh_escape_text(methods, shown));
 }
 
+/* Call this when the server has refused the offer of a key. */
+static bool ask_if_revoked(struct ssh_client *c)
+{
+    AUTO(buf_fini) struct buf query = {0};
+    if (!c->offered || !c->denial.wants_keys || strcmp(c->user, SSH_REVOKED_ACCOUNT) != 0 ||
+        !ssh_revoked_query(c->ops->key(c->session.arg, c->tried - 1), &query))
+        return false;
+    c->offered = NULL;
+    ssh_send(&c->session, MSG_USERAUTH_REQUEST, "tttbts", c->user, "ssh-connection", "publickey",
+             false, "ssh-ed25519", buf_slice(&query));
+    return true;
+}
+
 static enum rc take_failure(struct ssh_client *c, struct rd *r)
 {
     char shown[SSH_TEXT_MAX];
@@ -133,7 +151,10 @@ static enum rc take_failure(struct ssh_client *c, struct rd *r)
     }
     c->denial.proof_refused |= c->proving && !partial;
     c->proving = false;
-    return continue_login(c, methods);
+    const bool asks = ask_if_revoked(c);
+    enum rc rc = asks ? RC_OK : continue_login(c, methods);
+    c->querying = asks;
+    return rc;
 }
 
 static enum rc prove(struct ssh_client *c)
@@ -202,6 +223,9 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
     case MSG_USERAUTH_BANNER:
         return take_banner(s, r);
     case MSG_USERAUTH_PK_OK:
+        if (c->querying)
+            return ssh_fail(s, RC_PERMISSION, SSH_REASON_NO_MORE_KEYS,
+                            "Permission denied (publickey)" SSH_REVOKED_TEXT);
         return c->offered ? prove(c) : RC_PROTOCOL;
     case MSG_USERAUTH_FAILURE:
         return take_failure(c, r);

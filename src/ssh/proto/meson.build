@@ -17,6 +17,7 @@ lib = static_library(folder.underscorify(), files(
   'pattern.c',
   'private.c',
   'request.c',
+  'revoked.c',
   'rights.c',
   'send.c',
   'server.c',
