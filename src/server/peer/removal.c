@@ -104,7 +104,8 @@ void removal_proved(struct peers *p, uint64_t from)
 
 void removal_note_failure(struct peers *p, uint64_t from, const char *why)
 {
-    if (strstr(why, "remote error: tls: revoked certificate") &&
+    /* The text comes from a TLS alert, or from the sshd of a member. */
+    if (strstr(why, ": revoked certificate") &&
         members_was_removed(state_members(member_state(p->opt.member)), p->opt.self))
         removal_proved(p, from);
 }

@@ -7,6 +7,7 @@
 #include "pki/ca/event.h"
 #include "setup/mailbox/newcomer.h"
 #include "ssh/client/bastion.h"
+#include "ssh/proto/revoked.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -167,12 +168,16 @@ static enum outcome outcome_of(const struct fetch_request *r)
         const char *text;
         enum outcome outcome;
     } signs[] = {
-        {"tls: expired certificate", EXPIRED},        {"tls: revoked certificate", SPENT},
-        {"tls: unknown certificate", DISTRUSTED},     {"tls: bad certificate", DISTRUSTED},
-        {"the server's certificate is not", FOREIGN}, {"TLS handshake", FOREIGN},
+        {"tls: expired certificate", EXPIRED},
+        {"tls: unknown certificate", DISTRUSTED},
+        {"tls: bad certificate", DISTRUSTED},
+        {"the server's certificate is not", FOREIGN},
+        {"TLS handshake", FOREIGN},
     };
     if (r->rc == RC_OK)
         return ANSWERED;
+    if (strstr(r->why.text, SSH_REVOKED_TEXT))
+        return SPENT;
     if (strstr(r->why.text, BASTION_CERT_REFUSED))
         return SSH_REFUSED;
     if (strstr(r->why.text, BASTION_KEY_UNKNOWN))

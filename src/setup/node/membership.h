@@ -6,7 +6,7 @@
 #include "setup/node/node.h"
 
 #define MEMBERSHIP_ASK_MS  3000u
-#define MEMBERSHIP_REVOKED "remote error: tls: revoked certificate"
+#define MEMBERSHIP_REVOKED ": revoked certificate" /* from a TLS alert, or from sshd */
 
 /* Connect with a client directory's key, and through its SSH host unless the server is local. */
 MUST_USE enum rc membership_connect(struct connection *c, const struct profile *p,
