@@ -5,6 +5,7 @@
 #include "core/cli/table.h"
 #include "core/text/json_write.h"
 #include "pki/ca/issue.h"
+#include "pki/ca/logins.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -141,6 +142,11 @@ static void add_row(struct text_table *b, int64_t until_s, const char *state, co
         buf_printf(from, ", invited by %s", m->inviter);
 }
 
+static bool is_certificate(const struct issued *i)
+{
+    return !ca_key_is_entry(i) && !ca_login_is_entry(i);
+}
+
 /* Return whether `pki list` shows the certificate by default. Certificates in join tokens are
  * omitted; `moat invite --list` shows them. */
 static bool is_listed(const struct issued *i)
@@ -160,7 +166,7 @@ static void add_rows(const struct pki *p, const struct issued_list *list, struct
         bool current = m ? is == machine_certificate(m) : is_listed(is);
         int64_t days = (is->until_s - p->now_s) / DAY_S;
         char left[32];
-        if (all ? ca_key_is_entry(is) : !current)
+        if (all ? !is_certificate(is) : !current)
             continue;
         const char *state = m && current ? machine_state(p, m) : pki_state(p, is);
         const struct issued *named = m && m->issuer && !all ? m->issuer : is;
@@ -216,7 +222,7 @@ static void list_for_scripts(const struct pki *p, bool all)
     pki_machines_json(p, list_machines(p, &arena), "machines", &w);
     json_begin_array(&w, "issued");
     for (size_t i = 0; i < p->a.issued.n; i++)
-        if (all ? !ca_key_is_entry(&p->a.issued.v[i]) : is_listed(&p->a.issued.v[i]))
+        if (all ? is_certificate(&p->a.issued.v[i]) : is_listed(&p->a.issued.v[i]))
             pki_issued_json(p, &p->a.issued.v[i], json_next(&w, NULL));
     json_end(&w);
     json_begin_array(&w, "ssh");

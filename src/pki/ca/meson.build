@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'issue.c',
   'keys.c',
   'lint.c',
+  'logins.c',
   'machines.c',
   'merge.c',
   'names.c',

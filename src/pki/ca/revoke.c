@@ -4,6 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "core/x509/crl.h"
 #include "pki/ca/foreign.h"
+#include "pki/ca/logins.h"
 #include "pki/ca/server_certs.h"
 
 #include <stdlib.h>
@@ -211,8 +212,9 @@ enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool force, size_
 
 bool ca_must_list(const struct ca_dir *a, const struct issued *i)
 {
-    return i->revoked_s &&
-           !(i->profile && strcmp(i->profile, RULES_INVITATION) == 0 && i->until_s <= a->now_s);
+    bool is_temporary = (i->profile && strcmp(i->profile, RULES_INVITATION) == 0) ||
+                        (ca_login_is_entry(i) && i->until_s > 0);
+    return i->revoked_s && !(is_temporary && i->until_s <= a->now_s);
 }
 
 /* Collect the entries for one CA's CRL. The current signing CA also lists the revocations of the
@@ -314,7 +316,7 @@ bool ca_crls_are_due(const struct ca_dir *a)
     for (size_t i = 0; i < a->cas_n; i++)
         if (!a->cas[i].retired && !a->cas[i].last_crl && is_due(a, &a->cas[i]))
             return true;
-    return find_partly_revoked(a);
+    return find_partly_revoked(a) || ca_logins_are_due(a);
 }
 
 /* Renew the CRLs. Skip a CA whose private key is missing, because it cannot sign a CRL. If that CA
@@ -324,6 +326,8 @@ static enum rc renew_crls(struct ca_dir *a, bool only_due, struct err *err)
     enum rc rc = RC_OK;
     for (const struct ca_key *key; rc == RC_OK && (key = find_partly_revoked(a));)
         rc = ca_revoke_forever(a, key, &(size_t){0}, err);
+    if (rc == RC_OK)
+        rc = ca_logins_revoke(a, err);
     if (rc == RC_OK)
         rc = server_certs_renew(a, err);
     for (size_t i = 0; i < a->cas_n; i++) {
