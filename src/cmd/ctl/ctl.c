@@ -8,6 +8,7 @@
 #include "core/text/fields.h"
 #include "core/text/gotext.h"
 #include "net/fetch/get.h"
+#include "setup/profile/local_ports.h"
 #include "setup/profile/renew.h"
 
 #include <stdarg.h>
@@ -40,7 +41,8 @@ struct slice ctl_arg(const struct ctl *ctl, size_t i)
  * connecting, such as --write-out. */
 static int choose_settings(struct ctl *ctl)
 {
-    const struct connect_sources sources = {.flags = ctl->flags, .all_members = ctl->all_members};
+    const struct connect_sources sources = {
+        .flags = ctl->flags, .all_members = ctl->all_members, .renews_later = true};
     bool no_directory = ctl->offline || cli_is_etcdctl(ctl->caller->name);
     struct buf warnings = {0};
     struct err err = {0};
@@ -168,7 +170,12 @@ int ctl_setup(struct ctl *ctl)
         code = complete_settings(ctl);
     if (code == EXIT_OK)
         code = resolve_format(ctl);
-    return code == EXIT_OK ? resolve_route(ctl) : code;
+    if (code == EXIT_OK)
+        code = resolve_route(ctl);
+    if (code == EXIT_OK && ctl->all_members &&
+        connect_origin(&ctl->choice, "endpoints") == CONNECT_DIRECTORY)
+        connect_renew(&ctl->choice, &ctl->loop, &ctl->settings);
+    return code;
 }
 
 /* ---- Clients ---- */
@@ -222,12 +229,13 @@ static void on_trouble(void *arg, const char *sentence)
 static size_t list_endpoints(void *arg, struct arena *arena, const struct slice **out)
 {
     const struct profile *old = &((const struct ctl *)arg)->choice.directory.profile;
-    struct profile now = {0};
-    bool usable = profile_read(&now, old->dir, NULL) == RC_OK &&
-                  strcmp(now.settings.cluster, old->settings.cluster) == 0;
-    *arena = now.arena;
-    *out = now.settings.endpoints;
-    return usable ? now.settings.endpoints_n : 0;
+    AUTO(profile_fini) struct profile now = {0};
+    if (profile_read(&now, old->dir, NULL) != RC_OK ||
+        strcmp(now.settings.cluster, old->settings.cluster) != 0)
+        return 0;
+    const struct url_list urls = local_ports_dial_order(&now, arena);
+    *out = urls.v;
+    return urls.n;
 }
 
 int ctl_split_user(struct ctl *ctl, const char *prompt, struct connect_settings *who)
@@ -253,9 +261,7 @@ struct client *ctl_client_as(struct ctl *ctl, const struct connect_settings *who
     opt.recv_max = (size_t)flag_int(ctl->flags, "max-recv-bytes");
     opt.trouble = on_trouble;
     opt.arg = ctl;
-    if (who->ssh.refresh && who->endpoints == ctl->settings.endpoints &&
-        who->endpoints_n == ctl->settings.endpoints_n &&
-        connect_origin(&ctl->choice, "endpoints") == CONNECT_DIRECTORY)
+    if (connect_has_dial_order(who))
         opt.list_endpoints = list_endpoints;
     struct client *client = client_new(&ctl->loop, &opt);
     if (client_login(client, &ctl->calls.status) == RC_OK)

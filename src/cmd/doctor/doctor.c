@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
+#include "doctor/cluster/login_guard.h"
 #include "doctor/cluster/options.h"
 #include "doctor/cluster/switch_summary.h"
 #include "doctor/machine/empty_store.h"
@@ -47,6 +48,7 @@ struct doctor {
     struct rule_report report;
     struct machine machine;
     struct connection connection;
+    struct login_guard guard;
     struct err failure; /* why the connection settings cannot be used */
     const char *source; /* where they came from; NULL if they name no endpoint */
     struct survey_options options;
@@ -76,7 +78,11 @@ static bool prepare_connection(struct doctor *d, const struct cli *cli)
 {
     const struct machine_server *server = choose_server(&d->machine);
     struct connection *c = &d->connection;
-    struct connect_sources sources = {.flags = &cli->flags, .all_members = true};
+    struct connect_sources sources = {.flags = &cli->flags,
+                                      .all_members = true,
+                                      .avoid = login_guard_avoid,
+                                      .avoid_arg = &d->guard,
+                                      .renews_later = true};
     if (server)
         sources.fallback = (struct connect_fallback){
             .endpoints = server->client_urls,
@@ -90,6 +96,10 @@ static bool prepare_connection(struct doctor *d, const struct cli *cli)
     if (rc == RC_INVALID) {
         cli_fail(2, "%s", d->failure.text);
         return false;
+    }
+    if (rc == RC_OK) {
+        login_guard_begin(&d->guard, c, d->now_s);
+        connect_renew(&c->choice, &c->loop, &c->settings);
     }
     if (c->settings.endpoints_n > 0) {
         d->source = connect_describe_sources(&c->choice, server ? server->where : "");
@@ -197,6 +207,7 @@ static const struct survey_result *examine_cluster(struct doctor *d)
     d->context.abandoned_size = d->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
     d->survey = survey_new(&d->connection.loop, &d->options);
     const struct survey_result *r = run_survey(d, d->survey);
+    login_guard_end(&d->guard, r);
     const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
     const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
     if (connect_is_guess(&d->connection.choice) &&
@@ -334,6 +345,7 @@ int moat_doctor(struct cli *cli)
     free(d.leader_move);
     survey_free(d.survey);
     connect_close(&d.connection);
+    login_guard_fini(&d.guard);
     machine_fini(&d.machine);
     rule_report_fini(&d.report);
     return status;

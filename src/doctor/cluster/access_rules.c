@@ -3,6 +3,7 @@
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/membership.h"
 #include "doctor/cluster/metric.h"
+#include "doctor/cluster/sshd_refusal.h"
 #include "pki/trust/route.h"
 #include "setup/profile/renew.h"
 
@@ -311,9 +312,10 @@ static bool is_dead(const void *subject, struct rule_values *w)
         dead += s->e->r->servers[i].reach == SURVEY_UNREACHABLE;
     WORD(w->want, "%s", dead > 1 ? say(s->e, ", nor at %zu more", dead - 1) : "");
     struct slice url = slice_str(s->server->url);
-    const struct pb_member listed = {.peer_urls = &url, .peer_urls_n = 1};
     if (lacks_port(s->server->url))
         w->fix = mem_printf("add the port to the endpoint: %s:2379", s->server->url);
+    else if (s->e->r->routed && sshd_refusal_of(s->server->cause) != SSHD_NO_REFUSAL)
+        w->fix = mem_strdup(say_admit_at(s->e, s->server->url, s->server->cause));
     else if (s->e->r->reference)
         w->fix =
             mem_printf("%s member list  # use these client URLs as the endpoints", say_ctl(s->e));
@@ -323,9 +325,8 @@ static bool is_dead(const void *subject, struct rule_values *w)
     else if (url_is_loopback(url))
         w->fix = mem_strdup("start the server, or correct the endpoint");
     else
-        w->fix = mem_printf(
-            "%s  # examines the server's machine; or correct the endpoint",
-            say_on_host(s->e, &(struct survey_member){.listed = &listed}, "moat doctor"));
+        w->fix = mem_printf("%s  # examines the server's machine; or correct the endpoint",
+                            say_on_url(s->e, s->server->url, "moat doctor"));
     return true;
 }
 

@@ -4,6 +4,7 @@
 #include "core/text/address.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
+#include "doctor/cluster/sshd_refusal.h"
 #include "net/io/address.h"
 
 #include <inttypes.h>
@@ -149,6 +150,27 @@ bool exam_port_is_closed(const struct survey_member *m)
     const struct doctor_link *link = m->peer_link;
     const char *why = link ? link->tries[link->secure ? PROBE_TLS : PROBE_PLAIN].why : "";
     return strcasestr(m->server ? m->cause : why, "refused") != NULL;
+}
+
+bool exam_is_seen_by_peers(const struct exam *e, const struct survey_member *m)
+{
+    for (size_t i = 0; i < e->r->servers_n; i++) {
+        const struct survey_server *s = &e->r->servers[i];
+        const char *series =
+            say(e, "etcd_network_active_peers{Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"}", s->id,
+                m->listed->id);
+        if (metric_find_count(s->metrics, series) > 0)
+            return true;
+    }
+    return false;
+}
+
+bool exam_is_running(const struct exam *e, const struct survey_member *m)
+{
+    /* Peers remember a member for some seconds, but a closed client port shows its end at once. */
+    const bool stopped = exam_port_is_closed(m) && sshd_refusal_of(m->cause) == SSHD_NO_REFUSAL;
+    return m->answered || exam_is_seen_by_peers(e, m) ||
+           (!stopped && exam_disk(e, m)->state != SEEN_DISK_UNKNOWN);
 }
 
 bool exam_listens_for_peers(const struct survey_member *m)

@@ -82,6 +82,14 @@ const char *peer_refusal_at(const struct exam *e, const struct survey_server *s,
 /* Return the member's connection to the member with this ID, or NULL if it did not report it. */
 const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t id);
 
+/* ---- sshd_refusal.c ---- */
+
+/* Return the link's error if the other member's SSH port or sshd refuses it. link may be NULL. */
+const char *exam_sshd_error(const struct exam *e, const struct pb_peer_link *link);
+/* The fix for a member whose SSH port or sshd has refused a connection with this error. */
+const char *say_admit(const struct exam *e, const struct survey_member *m, const char *error);
+const char *say_admit_at(const struct exam *e, const char *url, const char *error);
+
 /* ---- words.c. Text from servers is escaped, so it cannot end a shell comment. ---- */
 
 const char *say(const struct exam *e, const char *format, ...) PRINTF(2, 3);
@@ -99,6 +107,7 @@ const char *say_client(const struct exam *e, const char *command);
 const char *say_ctl_at(const struct exam *e, const char *urls);
 /* A command that runs `command` on the member's machine. */
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command);
+const char *say_on_url(const struct exam *e, const char *url, const char *command);
 /* The same for a fix that the member has suggested, which may be a command or a sentence. */
 const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix);
 /* The command that replaces a member whose data is lost or wrong. */
@@ -140,6 +149,10 @@ bool exam_has_members_file(const struct exam *e); /* so manual membership change
 struct slice exam_find_error(const struct survey_result *r, const char *part);
 bool exam_refuses_client(const struct exam *e, const struct survey_member *m);
 bool exam_port_is_closed(const struct survey_member *m); /* its machine refuses connections */
+/* Return true if a member that has answered is connected to m. */
+bool exam_is_seen_by_peers(const struct exam *e, const struct survey_member *m);
+/* Return true if m answers, or if a member that has answered is connected to it or hears it. */
+bool exam_is_running(const struct exam *e, const struct survey_member *m);
 bool exam_listens_for_peers(const struct survey_member *m);
 
 #endif

@@ -2,26 +2,13 @@
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
+#include "doctor/cluster/sshd_refusal.h"
 #include "pki/trust/route.h"
 
 #include <inttypes.h>
 
 /* etcd rejects requests when a member is this far behind (maxGapBetweenApplyAndCommitIndex). */
 #define LAG_ENTRIES_MAX 5000u
-
-/* Return true if a member that has answered is connected to m. */
-static bool is_seen_by_peers(const struct exam *e, const struct survey_member *m)
-{
-    for (size_t i = 0; i < e->r->servers_n; i++) {
-        const struct survey_server *s = &e->r->servers[i];
-        const char *series =
-            say(e, "etcd_network_active_peers{Local=\"%" PRIx64 "\",Remote=\"%" PRIx64 "\"}", s->id,
-                m->listed->id);
-        if (metric_find_count(s->metrics, series) > 0)
-            return true;
-    }
-    return false;
-}
 
 /* ---- Each member ---- */
 
@@ -88,13 +75,29 @@ static bool has_wrong_url(const void *subject, struct rule_values *w)
     return true;
 }
 
-static bool is_refused_by_sshd(const void *subject, struct rule_values *w)
+static bool is_behind_refusing_sshd(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct survey_member *m = s->member;
-    if (!s->e->r->routed || m->answered || !s->server || !is_seen_by_peers(s->e, m) ||
-        !(exam_port_is_closed(m) || strstr(m->cause, "host key") ||
-          strstr(m->cause, BASTION_CERT_REFUSED)))
+    if (!s->e->r->routed || m->answered || sshd_refusal_of(m->cause) == SSHD_NO_REFUSAL)
+        return false;
+    WORD(w->got, "%s", m->cause);
+    w->fix = mem_strdup(say_admit(s->e, m, m->cause));
+    return true;
+}
+
+static bool runs_behind_refusing_sshd(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    return exam_is_running(s->e, s->member) && is_behind_refusing_sshd(subject, w);
+}
+
+static bool has_unusable_sshd(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    const struct survey_member *m = s->member;
+    if (!s->e->r->routed || m->answered || !s->server || !exam_is_seen_by_peers(s->e, m) ||
+        !(exam_port_is_closed(m) || strstr(m->cause, "host key")))
         return false;
     WORD(w->got, "%s", m->cause);
     w->fix = mem_strdup(say_on_host(s->e, m, "moat join --ssh"));
@@ -109,7 +112,7 @@ static bool is_unreachable_from_here(const void *subject, struct rule_values *w)
     WORD(w->got, "%s (%s)", s->server->url, s->member->cause);
     WORD(w->who, "%s", say_name(s->e, s->member->listed));
     /* Peers notice a silent failure only after some seconds, but a closed port at once. */
-    if (!is_seen_by_peers(s->e, s->member) ||
+    if (!exam_is_seen_by_peers(s->e, s->member) ||
         !(exam_port_is_closed(s->member) || exam_listens_for_peers(s->member)))
         return false;
     w->fix = mem_strdup(say_doctor_there(s->e, s->member));
@@ -123,8 +126,11 @@ static bool is_down(const void *subject, struct rule_values *w)
         return false;
     WORD(w->got, "%s (%s)", s->server->url, s->member->cause);
     const char *start = say_start(s->e, s->member);
-    w->fix = mem_printf("%s  # %sif the member is lost for good: %s", start, say_start_note(start),
-                        say_replace(s->e, s->member));
+    if (exam_is_running(s->e, s->member))
+        w->fix = mem_printf("%s  # the other members still have contact with it", start);
+    else
+        w->fix = mem_printf("%s  # %sif the member is lost for good: %s", start,
+                            say_start_note(start), say_replace(s->e, s->member));
     return true;
 }
 
@@ -172,7 +178,7 @@ static bool is_behind(const void *subject, struct rule_values *w)
     else
         w->fix = mem_printf("%s member top --once  # shows whether its disk or link is slow; if "
                             "the lag stays: %s",
-                            say_ctl(s->e), say_replace(s->e, s->member));
+                            say_ctl(s->e), say_on_host(s->e, s->member, "moat doctor"));
     return true;
 }
 
@@ -231,7 +237,16 @@ static const struct diag_rule member_rules[] = {
      "clients that read the member list connect to the advertised client URLs",
      "{fix}on member {who}, set --advertise-client-urls to an address of its own machine", STATE,
      .warning = true, .last = true},
-    {"member-unreachable", is_refused_by_sshd,
+    {"member-unreachable", runs_behind_refusing_sshd,
+     "the member is running, but its SSH port refuses this machine: {got}",
+     "clients must be able to reach every member, so that they can fail over", "{fix}", STATE,
+     .warning = true, .last = true},
+    {"member-down", is_behind_refusing_sshd,
+     "the member's machine is on, but its SSH port refuses this machine, and no other member "
+     "reports contact with it: {got}",
+     "each member that is cut off brings the cluster closer to losing its quorum", "{fix}", STATE,
+     .last = true},
+    {"member-unreachable", has_unusable_sshd,
      "the member is connected to its peers, but this machine cannot use its sshd: {got}",
      "clients must be able to reach every member, so that they can fail over",
      "{fix}  # checks and repairs the setup of sshd, and publishes its host key", STATE,

@@ -57,7 +57,7 @@ static const char *explain_link(const struct exam *e, const char *name,
 {
     const char *other_name = say_name(e, other->listed);
     const char *error = say_text(e, link->error);
-    *fix = advise(e, error, name, other);
+    *fix = exam_sshd_error(e, link) ? say_admit(e, other, error) : advise(e, error, name, other);
     if (!link->connected && is_rejection(error))
         return say(e, "%s cannot connect to %s: %s", name, other_name, error);
     if (!link->refused || (link->connected && other->answered && other->server->has_leader))

@@ -1,9 +1,14 @@
 /* Rules about a cluster that has no quorum. Only the first cause that is found is reported. */
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
+#include "doctor/cluster/sshd_refusal.h"
 
 #define QUORUM_RULE                                                                                \
     "a cluster serves requests only while more than half of its voting members are running"
+
+#define IF_MEMBERS_LOST                                                                            \
+    "if the members are lost for good, see \"Recover from the loss of a quorum\" in "              \
+    "docs/howto/replace-a-member.md"
 
 /* The member does not answer, and nothing shows that it runs. */
 static bool is_missing(const struct exam *e, const struct survey_member *m)
@@ -51,6 +56,7 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     struct buf fix = {0};
     const char *previous = "";
     size_t running = e->r->voters;
+    bool may_be_lost = true;
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
         if (m->listed->is_learner || !is_missing(e, m))
@@ -61,6 +67,7 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
             buf_printf(&fix, "%s%s", separator_after(previous), start);
         previous = start;
         running--;
+        may_be_lost &= !exam_is_running(e, m);
     }
     if (running > e->r->voters / 2) {
         buf_fini(&fix);
@@ -69,10 +76,9 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
          e->r->voters, e->r->voters / 2 + 1);
     WORD(w->got, "%s", say_text(e, buf_slice(&names)));
-    buf_printf(&fix,
-               "  # %sif the members are lost for good, see \"Recover from the loss of a quorum\" "
-               "in docs/howto/replace-a-member.md",
-               say_start_note(previous));
+    buf_printf(&fix, "  # %s%s", say_start_note(previous),
+               may_be_lost ? IF_MEMBERS_LOST
+                           : "the other members still have contact with some of them");
     buf_append_u8(&fix, 0);
     w->fix = (char *)fix.p;
     return true;
@@ -158,14 +164,19 @@ static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
     else
         WORD(w->got, "%s has no leader%s%s", server->url, server->is_moat ? ": " : "",
              server->is_moat ? why : "");
-    w->fix = mem_strdup(say_start_missing(s->e, why));
+    for (size_t i = 0; server->diagnosis && i < server->diagnosis->peers_n; i++) {
+        if (exam_sshd_error(s->e, &server->diagnosis->peers[i])) {
+            w->fix = mem_printf("%s  # shows whose SSH port refuses that member",
+                                say_on_url(s->e, server->url, "moat doctor"));
+            return true;
+        }
+    }
+    w->fix = mem_printf("%s" IF_MEMBERS_LOST, say_start_missing(s->e, why));
     return true;
 }
 
 static const struct diag_rule waiting_rules[] = {
-    {"no-quorum", is_waiting_for_quorum, "the cluster has no quorum: {got}", QUORUM_RULE,
-     "{fix}if the members are lost for good, see \"Recover from the loss of a quorum\" in "
-     "docs/howto/replace-a-member.md",
+    {"no-quorum", is_waiting_for_quorum, "the cluster has no quorum: {got}", QUORUM_RULE, "{fix}",
      STATE},
 };
 
@@ -188,10 +199,37 @@ static bool report_refusal(const struct exam *e)
     return cause != NULL;
 }
 
+/* A machine that refuses a connection is on, so its member is not lost. The absence of a quorum is
+ * known only if some server has responded. */
+static bool report_sshd_refusal(const struct exam *e)
+{
+    static const struct diag_rule rule = {"no-quorum", .rule = QUORUM_RULE, .about = STATE};
+    const struct survey_server *first = NULL;
+    const char *causes = "";
+    bool responds = false;
+    for (size_t i = 0; e->r->routed && i < e->r->servers_n; i++) {
+        const struct survey_server *s = &e->r->servers[i];
+        responds |= s->reach != SURVEY_UNREACHABLE;
+        if (sshd_refusal_of(s->cause) == SSHD_NO_REFUSAL)
+            continue;
+        causes = say(e, "%s%s%s (%s)", causes, first ? ", " : "", s->url, s->cause);
+        first = first ? first : s;
+    }
+    if (!first || !responds)
+        return false;
+    rule_report_add(
+        e->report, &rule, say_cluster(e),
+        say(e,
+            "no quorum can be reached, and the SSH port of these members refuses connections: %s",
+            causes),
+        say_admit_at(e, first->url, first->cause));
+    return true;
+}
+
 static void examine_without_quorum(const struct exam *e)
 {
     const struct survey_result *r = e->r;
-    if (report_refusal(e))
+    if (report_sshd_refusal(e) || report_refusal(e))
         return;
     for (size_t i = 0; !r->reference && i < r->servers_n; i++) {
         const struct survey_server *s = &r->servers[i];

@@ -110,6 +110,13 @@ const char *say_on_host(const struct exam *e, const struct survey_member *m, con
     return text;
 }
 
+const char *say_on_url(const struct exam *e, const char *url, const char *command)
+{
+    struct slice peer_url = slice_str(url);
+    const struct pb_member listed = {.peer_urls = &peer_url, .peer_urls_n = 1};
+    return say_on_host(e, &(struct survey_member){.listed = &listed}, command);
+}
+
 const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix)
 {
     const char *ssh = say_on_host(e, m, "");
@@ -200,6 +207,12 @@ const char *say_open_peer_ports(const struct exam *e, const struct survey_member
 {
     AUTO(buf_fini) struct buf test = {0};
     AUTO(buf_fini) struct buf all = {0};
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *to = &e->r->members[i];
+        const char *error = exam_sshd_error(e, peer_link_of(from, to->listed->id));
+        if (error)
+            return say_admit(e, to, error);
+    }
     if (e->r->routed)
         return say(e,
                    "%s  # shows which members it cannot reach; every member must reach the SSH "

@@ -35,7 +35,14 @@ enum rc connect_prepare(struct connection *c, const struct connect_sources *from
     }
     if (!connect_split_user(&c->settings) && ask_password(c, err) != RC_OK)
         return RC_INVALID;
-    return bastion_open(c->loop.io, &c->settings.ssh, err);
+    struct bastion_options ssh = c->settings.ssh;
+    if (from->avoid && connect_uses_route(&c->choice)) {
+        ssh.avoid = from->avoid;
+        ssh.avoid_arg = from->avoid_arg;
+        ssh.one_attempt = true;
+        ssh.refresh = NULL; /* it would log in again, on another thread */
+    }
+    return bastion_open(c->loop.io, &ssh, err);
 }
 
 static void on_trouble(void *arg, const char *sentence)
@@ -62,12 +69,18 @@ enum rc connect_login(struct connection *c, struct err *err)
     return client_login(c->calls.client, &c->calls.status);
 }
 
+enum rc connect_open_loop(struct connection *c, const struct bastion_options *ssh, struct err *err)
+{
+    if (c->loop.io)
+        return RC_OK;
+    enum rc rc = blocking_loop_init(&c->loop, err);
+    return rc == RC_OK ? bastion_open(c->loop.io, ssh, err) : rc;
+}
+
 enum rc connect_open(struct connection *c, const struct connect_settings *s, struct err *err)
 {
     c->settings = *s;
-    enum rc rc = blocking_loop_init(&c->loop, err);
-    if (rc == RC_OK)
-        rc = bastion_open(c->loop.io, &s->ssh, err);
+    enum rc rc = connect_open_loop(c, &s->ssh, err);
     return rc == RC_OK ? connect_login(c, err) : rc;
 }
 
@@ -102,10 +115,16 @@ enum rc connect_explain(const struct connection *c, enum rc rc, struct err *err)
     return err_set(err, RC_PROTOCOL, "%s: %s", c->urls, why.text);
 }
 
-void connect_close(struct connection *c)
+void connect_close_client(struct connection *c)
 {
     client_free(c->calls.client);
     calls_fini(&c->calls);
+    c->calls = (struct calls){0};
+}
+
+void connect_close(struct connection *c)
+{
+    connect_close_client(c);
     blocking_loop_fini(&c->loop);
     connect_choice_fini(&c->choice);
     *c = (struct connection){0};

@@ -26,6 +26,9 @@ MUST_USE enum rc connect_prepare(struct connection *c, const struct connect_sour
  * and there is no client. After other failures, c->calls has the reason. */
 MUST_USE enum rc connect_login(struct connection *c, struct err *err);
 
+/* Create c->loop with these SSH settings, unless it exists already. */
+MUST_USE enum rc connect_open_loop(struct connection *c, const struct bastion_options *ssh,
+                                   struct err *err);
 /* Log in to the SSH host and the cluster with settings that the caller supplies. Fails like
  * connect_login. */
 MUST_USE enum rc connect_open(struct connection *c, const struct connect_settings *s,
@@ -37,6 +40,8 @@ MUST_USE enum rc connect_open_urls(struct connection *c, const char *urls,
  * request failed. Returns RC_OK, RC_TIMEOUT or RC_PROTOCOL. */
 enum rc connect_explain(const struct connection *c, enum rc rc, struct err *err);
 
+/* Free the client, and keep the loop and its SSH sessions for another connect_open. */
+void connect_close_client(struct connection *c);
 /* Free all other clients on the loop first. */
 void connect_close(struct connection *c);
 

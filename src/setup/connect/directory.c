@@ -88,18 +88,19 @@ static void supply_all(struct connect_choice *c)
     c->directory.applies = true;
 }
 
-enum rc connect_directory_apply(struct connect_choice *c, const char *path, bool renews,
+enum rc connect_directory_apply(struct connect_choice *c, const struct connect_sources *from,
                                 struct err *err)
 {
     struct profile *p = &c->directory.profile;
     struct err why = {0};
     if (connect_is_set(c, "discovery-srv") || connect_is_set(c, "seeds"))
         return RC_OK;
-    enum rc rc = profile_read(p, path, &why);
+    enum rc rc = profile_read(p, from->directory, &why);
+    bool renews = from->all_members && !(from->renews_later && p->routed);
     if (rc == RC_OK && renews && !connect_is_set(c, "endpoints")) {
         follow_renew(p->dir);
         profile_fini(p);
-        rc = profile_read(p, path, &why);
+        rc = profile_read(p, from->directory, &why);
     }
     if (rc == RC_NOT_FOUND)
         return RC_OK;

@@ -55,6 +55,11 @@ bool connect_uses(const struct connect_choice *c, enum connect_origin origin)
     return false;
 }
 
+bool connect_uses_route(const struct connect_choice *c)
+{
+    return c->directory.profile.routed && connect_origin(c, "ssh-url") == CONNECT_DIRECTORY;
+}
+
 bool connect_is_guess(const struct connect_choice *c)
 {
     return !connect_is_set(c, "endpoints") && !connect_is_set(c, "seeds") &&

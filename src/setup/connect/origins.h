@@ -42,6 +42,8 @@ bool connect_is_set(const struct connect_choice *c, const char *name);
 const char *connect_given(const struct connect_choice *c, const char *name);
 /* Return true if any setting has this origin. */
 bool connect_uses(const struct connect_choice *c, enum connect_origin origin);
+/* Return true if the command connects through the client directory's SSH route. */
+bool connect_uses_route(const struct connect_choice *c);
 /* Return true if no source has named a server, so that the default endpoint is used. */
 bool connect_is_guess(const struct connect_choice *c);
 

@@ -6,6 +6,8 @@
 #include "setup/connect/directory.h"
 #include "setup/connect/flags.h"
 #include "setup/profile/follow.h"
+#include "setup/profile/local_ports.h"
+#include "setup/profile/renew.h"
 
 #include <unistd.h>
 
@@ -96,7 +98,7 @@ static enum rc apply_directory(struct connect_choice *c, const struct connect_so
     bool nothing_set = !connect_uses(c, CONNECT_FLAG) && !connect_uses(c, CONNECT_VARIABLE);
     if (policy->directory == CONNECT_DIRECTORY_FOR_ITS_CLUSTER ||
         (policy->directory == CONNECT_DIRECTORY_IF_NOTHING_SET && nothing_set))
-        return connect_directory_apply(c, from->directory, from->all_members, err);
+        return connect_directory_apply(c, from, err);
     if (policy->directory == CONNECT_DIRECTORY_FOR_URL)
         connect_directory_apply_for_url(c, from->url);
     return RC_OK;
@@ -197,6 +199,32 @@ struct bastion_options connect_ssh_options(const struct connect_choice *c)
     return ssh;
 }
 
+static void choose_dial_order(struct connect_choice *c, const struct profile *p,
+                              struct connect_settings *s)
+{
+    if (!connect_uses_route(c) || connect_origin(c, "endpoints") != CONNECT_DIRECTORY)
+        return;
+    const struct url_list urls = local_ports_dial_order(p, &c->arena);
+    s->dial_order = (struct connect_dial_order){urls.v, urls.n, s->endpoints, s->endpoints_n};
+}
+
+void connect_renew(struct connect_choice *c, struct blocking_loop *loop, struct connect_settings *s)
+{
+    const struct profile *old = &c->directory.profile;
+    AUTO(profile_fini) struct profile now = {0};
+    if (!connect_uses_route(c))
+        return;
+    renew_quietly(old, loop, FOLLOW_RENEW_MS);
+    if (!connect_has_dial_order(s) || profile_read(&now, old->dir, NULL) != RC_OK)
+        return;
+    struct slice *urls = arena_alloc(&c->arena, now.settings.endpoints_n * sizeof(*urls));
+    for (size_t i = 0; i < now.settings.endpoints_n; i++)
+        urls[i] = slice_str(arena_string(&c->arena, now.settings.endpoints[i]));
+    s->endpoints = urls;
+    s->endpoints_n = now.settings.endpoints_n;
+    choose_dial_order(c, &now, s);
+}
+
 enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
                          struct connect_settings *out, struct err *err)
 {
@@ -233,5 +261,6 @@ enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
         .timeout_ms = flag_duration_ms(v, "command-timeout"),
         .keepalive_ms = flag_duration_ms(v, "keepalive-time"),
         .keepalive_timeout_ms = flag_duration_ms(v, "keepalive-timeout")};
+    choose_dial_order(c, &c->directory.profile, out);
     return RC_OK;
 }

@@ -38,6 +38,10 @@ struct connect_sources {
     const char *url;       /* for CONNECT_DIRECTORY_FOR_URL */
     struct connect_fallback fallback;
     bool all_members; /* the command contacts every member, so it first updates an SSH route */
+    /* Optional: as in struct bastion_options. On the route, it also selects `one_attempt`. */
+    const char *(*avoid)(void *arg, const char *host);
+    void *avoid_arg;
+    bool renews_later; /* on the route, the command calls connect_renew for that update */
 };
 
 /* Return the name of the setting for a command's flag: "key" for "cert-key". */
@@ -53,6 +57,11 @@ MUST_USE enum rc connect_resolve(const struct connect_sources *from,
  * any SRV records. Returns RC_NOT_FOUND if that fails, and RC_INVALID for an invalid flag. */
 MUST_USE enum rc connect_complete(struct connect_choice *c, struct blocking_loop *loop,
                                   struct connect_settings *out, struct err *err);
+
+/* If the settings use the client directory's SSH route, renew the directory, and update the
+ * endpoints that came from it. The renewal uses the loop's SSH sessions, so it adds no login. */
+void connect_renew(struct connect_choice *c, struct blocking_loop *loop,
+                   struct connect_settings *s);
 
 /* Return only the SSH settings of connect_complete. */
 struct bastion_options connect_ssh_options(const struct connect_choice *c);

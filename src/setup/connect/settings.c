@@ -20,6 +20,12 @@ bool connect_split_user(struct connect_settings *s)
     return true;
 }
 
+bool connect_has_dial_order(const struct connect_settings *s)
+{
+    const struct connect_dial_order *order = &s->dial_order;
+    return order->n > 0 && order->endpoints == s->endpoints && order->endpoints_n == s->endpoints_n;
+}
+
 enum rc connect_client_options(const struct connect_settings *s, struct client_options *out,
                                struct err *err)
 {
@@ -34,7 +40,11 @@ enum rc connect_client_options(const struct connect_settings *s, struct client_o
                                    .keepalive_ms = s->keepalive_ms,
                                    .keepalive_timeout_ms = s->keepalive_timeout_ms,
                                    .send_max = s->send_max};
-    if (s->ssh.fails_over && s->endpoints_n > 1 && s->user.n == 0) /* it also limits a login */
+    if (connect_has_dial_order(s)) {
+        out->endpoints = s->dial_order.urls;
+        out->endpoints_n = s->dial_order.n;
+    }
+    if (s->ssh.fails_over && out->endpoints_n > 1 && s->user.n == 0) /* it also limits a login */
         out->dial_timeout_ms = CONNECT_FAILOVER_MS;
     if (!client_needs_tls(out))
         return RC_OK;

@@ -22,6 +22,14 @@ struct connect_settings { /* owns nothing, and may be copied */
     uint64_t keepalive_ms;
     uint64_t keepalive_timeout_ms;
     size_t send_max; /* maximum request size; 0 selects the client's default */
+    /* The URLs that a client tries instead: the local member or a local port, and then the
+     * endpoints. They do not apply to a copy of the settings that has other endpoints. */
+    struct connect_dial_order {
+        const struct slice *urls;
+        size_t n;
+        const struct slice *endpoints;
+        size_t endpoints_n;
+    } dial_order;
 };
 
 /* Return settings with NAME:PASSWORD and TLS files, each of which may be NULL. */
@@ -30,6 +38,8 @@ struct connect_settings connect_settings_of(const char *user, struct tls_options
 /* If there is neither a password nor a token, split the user's NAME:PASSWORD. Returns false if the
  * caller has to ask for the password. */
 bool connect_split_user(struct connect_settings *s);
+
+bool connect_has_dial_order(const struct connect_settings *s);
 
 /* Fill in the options for one call of client_new, which takes over out->tls. Returns RC_INVALID if
  * the TLS files are unusable. Any thread may call this. */

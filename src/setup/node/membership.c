@@ -1,5 +1,6 @@
 #include "setup/node/membership.h"
 
+#include "core/base/mem.h"
 #include "setup/node/host.h"
 #include "setup/profile/renew.h"
 
@@ -34,12 +35,31 @@ static uint64_t with_login_ms(const struct node *n, uint64_t timeout_ms)
     return n->plan.ssh ? 2 * timeout_ms : timeout_ms;
 }
 
+/* A command makes many requests, and a login for each would exceed sshd's rate limit. */
+static struct connection *share_route(struct node *n)
+{
+    if (!n->route)
+        n->route = mem_zalloc(sizeof(*n->route));
+    return n->route;
+}
+
+static enum rc run_call(struct node *n, struct connection *c, struct membership_call call,
+                        struct err *err)
+{
+    enum rc rc = calls_run_in(&c->calls, call.method, call.request, &n->s->arena, call.response);
+    if (rc == RC_OK)
+        return RC_OK;
+    const struct err why =
+        rc == RC_TIMEOUT && c->calls.lost.rc ? c->calls.lost : calls_failure(&c->calls);
+    return err_set(err, calls_failed_with(&c->calls, ETCD_UNHEALTHY) ? RC_AGAIN : rc, "%s",
+                   why.text);
+}
+
 enum rc membership_call(struct node *n, const struct slice *url, struct membership_call call,
                         struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
-    AUTO(connect_close)
-    struct connection c = {.calls.timeout_ms = with_login_ms(n, call.timeout_ms)};
+    AUTO(connect_close) struct connection unshared = {0};
     const struct slice own = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
     struct slice urls[PROFILE_ENDPOINTS_MAX] = {url ? *url : own};
     size_t others = 0;
@@ -50,16 +70,25 @@ enum rc membership_call(struct node *n, const struct slice *url, struct membersh
         if (!slice_eq(p.settings.endpoints[i], own))
             urls[others++] = p.settings.endpoints[i];
     bool local = slice_eq(urls[0], own) || (url && slice_eq(*url, membership_local_url(n)));
-    rc = membership_connect(&c, &p, (struct url_list){urls, others > 0 ? others : 1}, local, err);
-    if (rc != RC_OK)
-        return rc;
-    rc = calls_run_in(&c.calls, call.method, call.request, &n->s->arena, call.response);
+    struct connection *c = p.routed ? share_route(n) : &unshared;
+    c->calls.timeout_ms = with_login_ms(n, call.timeout_ms);
+    rc = membership_connect(c, &p, (struct url_list){urls, others > 0 ? others : 1}, local, err);
     if (rc == RC_OK)
-        return RC_OK;
-    const struct err why =
-        rc == RC_TIMEOUT && c.calls.lost.rc ? c.calls.lost : calls_failure(&c.calls);
-    return err_set(err, calls_failed_with(&c.calls, ETCD_UNHEALTHY) ? RC_AGAIN : rc, "%s",
-                   why.text);
+        rc = run_call(n, c, call, err);
+    connect_close_client(c);
+    return rc;
+}
+
+static enum rc renew_own_dir(struct node *n, uint64_t timeout_ms, struct err *err)
+{
+    AUTO(profile_fini) struct profile p = {0};
+    struct renew_result result;
+    if (profile_read(&p, n->client_dir, NULL) != RC_OK || !p.routed)
+        return renew_dir(n->client_dir, timeout_ms, &result, err);
+    struct connection *c = share_route(n);
+    enum rc rc =
+        connect_open_loop(c, &(struct bastion_options){.url = p.ssh, .unattended = true}, err);
+    return rc == RC_OK ? renew_on(&p, &c->loop, timeout_ms, &result, err) : rc;
 }
 
 /* A restore by hand changes the ID, and `member update` changes the URL. A name may have passed to
@@ -82,11 +111,10 @@ static void find_self(struct node *n, struct membership *m)
 struct membership membership_ask(struct node *n, uint64_t timeout_ms)
 {
     struct membership m = {0};
-    struct renew_result renewed;
     struct err why = {0};
     const struct pb_member_list_request request = {.linearizable = true};
     const struct membership_call list = {METHOD_MEMBER_LIST, &request, &m.list, timeout_ms};
-    enum rc rc = renew_dir(n->client_dir, with_login_ms(n, timeout_ms), &renewed, &why);
+    enum rc rc = renew_own_dir(n, with_login_ms(n, timeout_ms), &why);
     m.revoked = rc == RC_PERMISSION && strstr(why.text, "has been revoked");
     if (m.revoked || rc == RC_TIMEOUT)
         m.why = why;

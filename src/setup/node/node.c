@@ -11,6 +11,7 @@
 #include "pki/trust/bundle.h"
 #include "pki/trust/route_files.h"
 #include "setup/authority/authority.h"
+#include "setup/connect/connection.h"
 #include "setup/mailbox/token.h"
 #include "setup/node/data.h"
 #include "setup/node/paths.h"
@@ -21,6 +22,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -141,6 +143,9 @@ void node_close(struct node *n)
     path_remove_empty_dirs(n, n->dir, n->created);
     if (n->lock >= 0)
         close(n->lock);
+    if (n->route)
+        connect_close(n->route);
+    free(n->route);
     places_fini(&n->places);
     pki_key_free(n->issuer_key);
     pki_key_free(n->client_key);

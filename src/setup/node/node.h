@@ -27,6 +27,7 @@ struct node {
     struct pki_key *issuer_key;
     struct pki_key *client_key;
     struct recovery_key *tried_key; /* belongs to init_key.h */
+    struct connection *route;       /* keeps the SSH sessions of membership.h; may be NULL */
     struct err renew_problems[2]; /* last reported, for the own and the default client directory */
 };
 

@@ -91,3 +91,58 @@ bool local_ports_is_own_url(struct slice url)
     freeaddrinfo(all);
     return own;
 }
+
+const char *local_ports_member(const struct profile *p, struct arena *arena)
+{
+    for (size_t i = 0; i < p->settings.endpoints_n; i++) {
+        const struct slice url = p->settings.endpoints[i];
+        AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
+        fetch_endpoint_parse(url, &at);
+        if (!local_ports_is_own_url(url))
+            continue;
+        /* The route would use SSH for a host name, even for this machine's. */
+        return ip_is_address(at.host) ? arena_string(arena, url)
+                                      : arena_printf(arena, "https://127.0.0.1:%s", at.port);
+    }
+    return NULL;
+}
+
+/* A port that leads to all members is preferred. The members' certificates are valid for 127.0.0.1,
+ * but not for the other addresses of this machine. */
+static const char *find_local_port(const struct profile *p, struct arena *arena)
+{
+    struct local_ports ports;
+    const char *url = NULL;
+    (void)!local_ports_parse(p->listen, &ports, NULL);
+    for (size_t i = 0; i < ports.n; i++) {
+        const struct io_address *a = &ports.v[i];
+        if (!io_address_is_any(a) && strcmp(a->host, "localhost") != 0 &&
+            strcmp(a->host, "127.0.0.1") != 0)
+            continue;
+        url = arena_printf(arena, "https://127.0.0.1:%u", a->port);
+        if (ports.member[i].port == 0)
+            break;
+    }
+    return url;
+}
+
+const char *local_ports_shortcut(const struct profile *p, struct arena *arena)
+{
+    if (!p->routed)
+        return NULL;
+    const char *member = local_ports_member(p, arena);
+    return member ? member : find_local_port(p, arena);
+}
+
+struct url_list local_ports_dial_order(const struct profile *p, struct arena *arena)
+{
+    const struct profile_settings *s = &p->settings;
+    struct url_list urls = {arena_alloc(arena, (s->endpoints_n + 1) * sizeof(struct slice)), 0};
+    const char *shortcut = local_ports_shortcut(p, arena);
+    if (shortcut)
+        urls.v[urls.n++] = slice_str(shortcut);
+    for (size_t i = 0; i < s->endpoints_n; i++)
+        if (!shortcut || !slice_is(s->endpoints[i], shortcut))
+            urls.v[urls.n++] = slice_str(arena_string(arena, s->endpoints[i]));
+    return urls;
+}

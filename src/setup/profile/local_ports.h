@@ -21,4 +21,13 @@ bool local_ports_contain(const struct local_ports *ports, const struct io_addres
 struct url_list local_ports_urls(const struct profile *p, struct arena *arena);
 bool local_ports_is_own_url(struct slice url);
 
+/* Return the URL of the endpoint that is on this machine, in a form that needs no SSH, or NULL. */
+const char *local_ports_member(const struct profile *p, struct arena *arena);
+/* Return a URL at which a directory on the SSH route reaches its cluster without an SSH login: the
+ * member on this machine, or else a local port. Returns NULL if there is neither. The server is
+ * verified like any other, and need not be running. */
+const char *local_ports_shortcut(const struct profile *p, struct arena *arena);
+/* Return the shortcut, if there is one, followed by the directory's other endpoints. */
+struct url_list local_ports_dial_order(const struct profile *p, struct arena *arena);
+
 #endif

@@ -18,6 +18,7 @@
 #define PROFILE_SERVERS_FILE  "servers.pem"
 #define PROFILE_SSH_KEY_FILE  "hub-key"
 #define PROFILE_LISTEN_FILE   "listen"
+#define PROFILE_REFUSALS_FILE "ssh-refusals"
 #define PROFILE_ENDPOINTS_MAX 256
 
 /* The contents of client.yaml. profile_read never leaves a string NULL; for writing, NULL means
@@ -48,6 +49,7 @@ struct profile { /* {0} is empty */
     const char *listen;    /* the value of `moat join --listen`, or "" */
     struct tunnel_url ssh; /* how to reach the endpoints; ssh.url is NULL for direct connections */
     bool routed;           /* `ssh` is the cluster's route */
+    bool tests_route;      /* a renewal must not use the local member or a local port */
     struct arena arena;    /* owns all strings */
 };
 
@@ -132,6 +134,9 @@ MUST_USE enum rc profile_use_route(const char *dir, bool use, struct err *err); 
 
 MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
 MUST_USE enum rc profile_set_listen(const char *dir, const char *ports, struct err *err);
+MUST_USE enum rc profile_set_refusals(const char *dir, struct slice text, struct err *err);
+/* Append the text of profile_set_refusals, unless the SSH certificate has been replaced since. */
+void profile_read_refusals(const char *dir, struct buf *out);
 MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);
 /* Return the comma-separated URLs at which the tunnel listens, or "" if there is no tunnel. */
 const char *profile_tunnel_urls(const struct profile_settings *s, struct arena *arena);

@@ -30,6 +30,7 @@ struct visit {
     uint64_t deadline_ns;
     struct client *client; /* for `url` */
     struct slice url;
+    bool by_shortcut; /* `url` is from local_ports_shortcut */
     struct client_status status;
     struct err trouble;   /* why the current endpoint has failed */
     struct slice offered; /* the value of the user's key; p is NULL if there is none */
@@ -223,6 +224,15 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
     const struct profile_settings *s = &v->profile->settings;
     struct err first = {0};
     bool answered = false;
+    const char *shortcut =
+        v->profile->tests_route ? NULL : local_ports_shortcut(v->profile, v->arena);
+    if (shortcut) {
+        enum rc rc = try_endpoint(v, slice_str(shortcut), ms_left(v) / 3, err);
+        v->by_shortcut = v->current;
+        if (v->current || (rc != RC_OK && rc != RC_AGAIN))
+            return rc;
+        answered = rc == RC_OK;
+    }
     bool probes = v->profile->routed && s->endpoints_n > 1;
     size_t start =
         probes ? follow_find_endpoint(v->profile, v->loop, blocking_deadline(ms_left(v) / 2)) : 0;
@@ -272,10 +282,15 @@ static bool refresh_endpoints(const struct visit *v)
     const struct profile_settings *s = &v->profile->settings;
     if (!v->current)
         return false;
-    struct url_list now = endpoints_update(s, v->url, &v->members, v->arena);
-    struct url_list learners = endpoints_of_learners(v->url, &v->members, v->arena);
+    /* A local port does not show which member has answered. */
+    const bool is_listed =
+        !v->by_shortcut || endpoints_contain(s->endpoints, s->endpoints_n, v->url);
+    const struct slice answered = is_listed ? v->url : SLICE_LIT("");
+    struct url_list now = endpoints_update(s, answered, &v->members, v->arena);
+    struct url_list learners = endpoints_of_learners(answered, &v->members, v->arena);
     /* Commands start with the first endpoint, and should not wait for a member that is off. */
-    if (v->profile->routed && !slice_eq(now.v[0], v->url) && !local_ports_is_own_url(now.v[0]))
+    if (v->profile->routed && is_listed && !slice_eq(now.v[0], v->url) &&
+        !local_ports_is_own_url(now.v[0]))
         endpoints_rotate(&now, v->url);
     bool changed = differs(&now, s->endpoints, s->endpoints_n);
     if (!changed && !differs(&learners, s->learners, s->learners_n))
@@ -434,8 +449,8 @@ static void describe(const struct profile *p, const struct pki_life *life,
     snprintf(out->text, sizeof(out->text), "%s", line.text);
 }
 
-static enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,
-                        struct renew_result *out, struct err *err)
+enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,
+                 struct renew_result *out, struct err *err)
 {
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf own = {0};
@@ -545,6 +560,7 @@ enum rc renew_moved_dir(const char *dir, const struct slice *endpoints, size_t n
         return rc;
     p.settings.endpoints = endpoints;
     p.settings.endpoints_n = n;
+    p.tests_route = true;
     struct err why = {0};
     rc = renew_by(&p, p.ssh.url, renew_timeout_ms(&p), out, &why);
     /* The cluster may have been restored from a backup that is older than its route. */
@@ -568,6 +584,7 @@ enum rc renew_switch_route(const char *dir, bool use, struct err *err)
     if (use) /* this fetches the route, unless the firewall is already closed */
         (void)!renew_dir(dir, FOLLOW_RENEW_MS, &result, &why);
     p.settings.ssh_route = use;
+    p.tests_route = true;
     profile_choose_route(&p);
     if (use && !p.routed)
         return err_set(err, RC_NOT_FOUND, "%s has no SSH route: %s", p.dir,
@@ -590,9 +607,14 @@ void renew_if_due(const struct profile *p, struct blocking_loop *loop)
 
 void renew_briefly(const struct profile *p, struct blocking_loop *loop)
 {
+    renew_quietly(p, loop, RENEW_BRIEF_MS);
+}
+
+void renew_quietly(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms)
+{
     struct renew_result result = {0};
     if (access(p->dir, W_OK) == 0)
-        (void)renew_on(p, loop, RENEW_BRIEF_MS, &result, NULL);
+        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
     if (result.rotating && result.state == RENEW_RENEWED)
-        (void)renew_on(p, loop, RENEW_BRIEF_MS, &result, NULL);
+        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
 }

@@ -56,8 +56,14 @@ MUST_USE enum rc renew_switch_route(const char *dir, bool use, struct err *err);
 struct blocking_loop;
 void renew_if_due(const struct profile *p, struct blocking_loop *loop);
 
-/* The same at any age of the certificate, so that a long-running program follows a rotation. */
+/* Like renew_dir, on a loop that already has the directory's SSH settings. */
+MUST_USE enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,
+                          struct renew_result *out, struct err *err);
+
+/* Like renew_if_due at any age of the certificate, so that a long-running program follows a
+ * rotation. */
 void renew_briefly(const struct profile *p, struct blocking_loop *loop);
+void renew_quietly(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms);
 
 /* Return whether a connection has failed with this text because one side does not know the other's
  * CA. */

@@ -340,9 +340,9 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 enum rc profile_delete(const char *dir, struct err *err)
 {
     static const char *const files[] = {
-        PROFILE_LISTEN_FILE,  ROUTE_CERT_FILE,   ROUTE_CA_FILE,        ROUTE_HOSTS_FILE,
-        ROUTE_FILE,           PROFILE_CERT_FILE, PROFILE_SERVERS_FILE, TRUST_FILE,
-        PROFILE_SSH_KEY_FILE, PROFILE_KEY_FILE,  PROFILE_SETTINGS_FILE};
+        PROFILE_LISTEN_FILE,  ROUTE_CERT_FILE,   ROUTE_CA_FILE,         ROUTE_HOSTS_FILE,
+        ROUTE_FILE,           PROFILE_CERT_FILE, PROFILE_SERVERS_FILE,  TRUST_FILE,
+        PROFILE_SSH_KEY_FILE, PROFILE_KEY_FILE,  PROFILE_REFUSALS_FILE, PROFILE_SETTINGS_FILE};
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i]);
         enum rc rc = unlink(path) == 0 ? RC_OK : rc_of_errno(errno);
@@ -471,6 +471,25 @@ enum rc profile_set_listen(const char *dir, const char *ports, struct err *err)
     const struct new_file file = {PROFILE_LISTEN_FILE, slice_str(line), 0644};
     enum rc rc = lock_dir(&d, dir, err);
     return rc == RC_OK ? replace_files(&d, &file, 1, err) : rc;
+}
+
+enum rc profile_set_refusals(const char *dir, struct slice text, struct err *err)
+{
+    AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
+    enum rc rc = lock_dir(&d, dir, err);
+    return rc == RC_OK
+               ? replace_files(&d, &(struct new_file){PROFILE_REFUSALS_FILE, text, 0644}, 1, err)
+               : rc;
+}
+
+void profile_read_refusals(const char *dir, struct buf *out)
+{
+    AUTO(mem_free_at) char *notes = mem_printf("%s/" PROFILE_REFUSALS_FILE, dir);
+    AUTO(mem_free_at) char *cert = mem_printf("%s/" ROUTE_CERT_FILE, dir);
+    struct stat noted;
+    struct stat issued;
+    if (stat(notes, &noted) == 0 && stat(cert, &issued) == 0 && issued.st_mtime <= noted.st_mtime)
+        (void)!profile_read_file(dir, PROFILE_REFUSALS_FILE, out, NULL);
 }
 
 enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)
