@@ -13,7 +13,7 @@
 #include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
 #include "server/datadir/restore.h"
-#include "setup/command/account.h"
+#include "setup/command/separate.h"
 #include "setup/profile/places.h"
 #include "setup/service/systemd.h"
 
@@ -62,21 +62,39 @@ static enum rc find_owner(const struct local_member *m, struct account *out, str
     return rc == RC_OK && *m->wal_dir ? account_check_path(out, m->wal_dir, err) : rc;
 }
 
-static enum rc become_owner(const struct account *owner, const char *path, struct err *err)
+static const char *absolute_path(const char *path, struct arena *arena)
+{
+    AUTO(mem_free_at) char *absolute = *path ? places_absolute(path) : NULL;
+    return absolute ? arena_string(arena, slice_str(absolute)) : "";
+}
+
+/* The owner's process does not get root's working directory, so the paths in *m may change. */
+static enum rc become_owner(const struct account *owner, struct local_member *m, bool prompts,
+                            struct err *err)
 {
     gid_t groups[GROUPS_MAX];
     AUTO(os_account_fini) struct os_account a = {0};
-    bool known = os_account_find_uid(owner->uid, &a, NULL) == RC_OK;
-    if (account_become(owner, groups, known ? os_account_groups(&a, groups, GROUPS_MAX) : 0))
+    if (owner->uid == 0)
         return RC_OK;
-    return err_set(err, RC_PERMISSION,
-                   "cannot switch to the owner of %s: run this command as user %u", path,
-                   (unsigned)owner->uid);
+    bool is_relative = *m->data_dir != '/';
+    m->data_dir = absolute_path(m->data_dir, &m->arena);
+    m->wal_dir = absolute_path(m->wal_dir, &m->arena);
+    bool known = os_account_find_uid(owner->uid, &a, NULL) == RC_OK;
+    const struct separate_options opt = {groups,
+                                         known ? os_account_groups(&a, groups, GROUPS_MAX) : 0,
+                                         .dir = m->data_dir, .reads_line = prompts};
+    if (!separate_become(owner, &opt))
+        return err_set(err, RC_PERMISSION,
+                       "cannot switch to the owner of %s: run this command as user %u", m->db,
+                       (unsigned)owner->uid);
+    if (is_relative && access(m->data_dir, X_OK) != 0) /* such as a copy below /root */
+        m->data_dir = ".";
+    return RC_OK;
 }
 
 /* Create the recovery report, which describes the local member's data. If run as root, this
  * function also switches the process to the account that owns the data. */
-static enum rc report_local(const struct cli *cli, bool stop, struct local_member *m,
+static enum rc report_local(const struct cli *cli, bool stop, bool prompts, struct local_member *m,
                             struct arena *arena, struct pb_recover_report *out, struct err *err)
 {
     struct account owner = {0};
@@ -88,7 +106,7 @@ static enum rc report_local(const struct cli *cli, bool stop, struct local_membe
     if (rc == RC_OK && stop && *m->unit)
         rc = stop_service(m->unit, err);
     if (rc == RC_OK)
-        rc = become_owner(&owner, m->db, err);
+        rc = become_owner(&owner, m, prompts, err);
     if (rc != RC_OK)
         return rc;
     rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);
@@ -189,7 +207,7 @@ int moat_recover_report(struct cli *cli)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (!cmd_wants_json(cli, &json))
         return 2;
-    enum rc rc = report_local(cli, flag_bool(&cli->flags, "stop"), &local, &arena, &r, &err);
+    enum rc rc = report_local(cli, flag_bool(&cli->flags, "stop"), false, &local, &arena, &r, &err);
     if (rc == RC_OK && json)
         recover_reports_write(&r, &out);
     else if (rc == RC_OK)
@@ -549,7 +567,8 @@ static int take_over(const struct cli *cli, struct reports *r)
     /* Read the report files before calling report_local. That function switches the process to the
      * account that owns the data, and this account may not be allowed to read the files. */
     enum rc reading = read_files(cli, r, &unread);
-    enum rc rc = report_local(cli, false, &local, &r->arena, own, &err);
+    enum rc rc =
+        report_local(cli, false, !flag_bool(&cli->flags, "yes"), &local, &r->arena, own, &err);
     /* `again` means that an earlier `recover take` was interrupted. The operator confirmed that
      * run, so the checks and the prompt are skipped. */
     bool again = own->left_cluster_id != 0;

@@ -2,6 +2,7 @@
 #include "core/crypto/system.h"
 #include "core/os/nss.h"
 #include "core/os/process.h"
+#include "setup/node/jobs.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -33,6 +34,8 @@ int main(int argc, char **argv)
     /* A process that was started through /proc/self/exe is named "exe". Restore its real name. */
     if (prctl(PR_GET_NAME, process) == 0 && strcmp(process, "exe") == 0)
         (void)prctl(PR_SET_NAME, name);
+    if (strcmp(name, ACCOUNT_JOB_PROGRAM) == 0)
+        return account_job_main(node_jobs, argc, argv);
     struct cli cli = {.name = name, .args = {.v = argv + 1, .n = (size_t)argc - 1}};
     for (size_t i = 0; i < moat_names_n; i++)
         if (*moat_names[i].path && strcmp(name, moat_names[i].name) == 0)

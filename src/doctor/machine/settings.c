@@ -4,7 +4,7 @@
 #include "etcd/conf/resolve.h"
 #include "etcd/conf/source.h"
 #include "server/run/pki_dir.h"
-#include "setup/command/account.h"
+#include "setup/command/separate.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -148,11 +148,11 @@ bool machine_become_service(struct conf *out)
 {
     struct program p;
     const struct origin *o = &p.origin;
-    bool read =
-        unit_read("moat.service", &p) &&
-        account_become(&(struct account){o->uid, o->groups[0]}, o->groups, o->group_count) &&
-        (chdir(o->cwd) == 0 || chdir("/") == 0) &&
-        settings_load(&p, out, &(struct err){0}) == RC_OK;
+    bool read = unit_read("moat.service", &p) &&
+                separate_become(&(struct account){o->uid, o->groups[0]},
+                                &(struct separate_options){o->groups, o->group_count}) &&
+                (chdir(o->cwd) == 0 || chdir("/") == 0) &&
+                settings_load(&p, out, &(struct err){0}) == RC_OK;
     origin_fini(&p.origin);
     return read;
 }

@@ -1,6 +1,5 @@
 #include "setup/command/account.h"
 
-#include "core/base/fd.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/os/account.h"
@@ -9,16 +8,12 @@
 #include "setup/profile/places.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <grp.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#define OUTPUT_BYTES_MAX (1u << 20)
-#define LINKS_MAX        40 /* in one path, as in Linux */
+#define LINKS_MAX 40 /* in one path, as in Linux */
 
 enum rc account_look_up(struct setup *s, const char *name, struct account *out, struct err *err)
 {
@@ -33,8 +28,7 @@ enum rc account_look_up(struct setup *s, const char *name, struct account *out, 
     return rc;
 }
 
-/* Root of a user namespace, or without CAP_SETUID, cannot. */
-static bool can_enter(const struct account *a)
+bool account_can_enter(const struct account *a)
 {
     if (geteuid() != 0 || setegid(a->gid) != 0)
         return false;
@@ -46,7 +40,9 @@ static bool can_enter(const struct account *a)
 struct account account_for_service(struct setup *s, const char *name)
 {
     struct account a;
-    return account_look_up(s, name, &a, NULL) == RC_OK && can_enter(&a) ? a : (struct account){0};
+    return account_look_up(s, name, &a, NULL) == RC_OK && account_can_enter(&a)
+               ? a
+               : (struct account){0};
 }
 
 struct account account_owning(const char *path)
@@ -58,7 +54,7 @@ struct account account_owning(const char *path)
 struct account account_of(const struct stat *st)
 {
     struct account a = {.uid = st->st_uid, .gid = st->st_gid};
-    return can_enter(&a) ? a : (struct account){0};
+    return account_can_enter(&a) ? a : (struct account){0};
 }
 
 /* In a user namespace, the machine's root appears as another account, which owns "/". */
@@ -110,34 +106,6 @@ void account_enter(const struct account *a)
 void account_leave(const struct account *a)
 {
     must(a->uid == 0 || (seteuid(0) == 0 && setegid(getgid()) == 0));
-}
-
-bool account_become(const struct account *a, const gid_t *groups, size_t n)
-{
-    return a->uid == 0 || (setgroups(n, groups) == 0 && setgid(a->gid) == 0 && setuid(a->uid) == 0);
-}
-
-bool account_call(const struct account *a, void (*function)(void *arg, struct buf *out), void *arg,
-                  struct buf *out)
-{
-    int ends[2] = {-1, -1};
-    int status = 0;
-    char part[PIPE_BUF];
-    pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
-    if (pid == 0) {
-        struct buf output = {0};
-        if (account_become(a, NULL, 0))
-            function(arg, &output);
-        _exit(fd_write_all(ends[1], buf_slice(&output)) != RC_OK);
-    }
-    close(ends[1]);
-    for (ssize_t n; out->n < OUTPUT_BYTES_MAX &&
-                    (n = TEMP_FAILURE_RETRY(read(ends[0], part, sizeof(part)))) > 0;)
-        buf_append_slice(out, slice_of(part, (size_t)n));
-    close(ends[0]);
-    if (pid > 0)
-        (void)waitpid(pid, &status, 0);
-    return status == 0 && out->n > 0;
 }
 
 enum rc account_make_dir(const struct account *a, const char *path, struct err *err)

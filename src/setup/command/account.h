@@ -34,15 +34,13 @@ struct account account_of(const struct stat *st);
  * the way to a path. That account could lead the owner to files of its choice at any time. */
 MUST_USE enum rc account_check_path(const struct account *owner, const char *path, struct err *err);
 
-/* Make the account the effective user, until account_leave. */
+/* Return whether the caller can switch to the account. Root of a user namespace, or without
+ * CAP_SETUID, cannot. */
+bool account_can_enter(const struct account *a);
+/* Make the account the effective user, until account_leave. For a lasting switch, see separate.h.
+ */
 void account_enter(const struct account *a);
 void account_leave(const struct account *a);
-/* Switch to the account permanently, with these supplementary groups. */
-MUST_USE bool account_become(const struct account *a, const gid_t *groups, size_t n);
-/* Call a function in a child process of the account, and append the function's output to out. LMDB
- * trusts its files, so root opens another account's store only in this way. */
-MUST_USE bool account_call(const struct account *a, void (*function)(void *arg, struct buf *out),
-                           void *arg, struct buf *out);
 
 /* Create a directory with mode 0700 if it is missing, and give it to the account. */
 MUST_USE enum rc account_make_dir(const struct account *a, const char *path, struct err *err);

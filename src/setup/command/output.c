@@ -38,15 +38,26 @@ bool output_is_due(void)
     return json_fd >= 0;
 }
 
+int output_descriptor(void)
+{
+    return json_fd;
+}
+
 /* Closing ends the input of a reader such as jq, while a server stays in the foreground. */
+void output_close(void)
+{
+    if (json_fd >= 0)
+        close(json_fd);
+    json_fd = -1;
+}
+
 void output_finish(struct json_writer *w)
 {
     json_finish_line(w);
     if (!output_is_due())
         return;
     (void)!fd_write_all(json_fd, buf_slice(w->out));
-    close(json_fd);
-    json_fd = -1;
+    output_close();
 }
 
 void output_result(const struct output *o, bool changed)

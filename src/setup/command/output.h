@@ -23,7 +23,9 @@ struct output { /* a NULL string is printed as "" */
 const char *output_machine_id(const char *dir, struct arena *arena);
 
 void output_use_json(void);
-bool output_is_due(void); /* the object has yet to be printed */
+bool output_is_due(void);    /* the object has yet to be printed */
+int output_descriptor(void); /* where the object goes, or -1 if it is not due */
+void output_close(void);     /* another process has printed the object */
 struct json_writer;
 void output_finish(struct json_writer *w); /* ends and prints a result of another form */
 void output_result(const struct output *o, bool changed);

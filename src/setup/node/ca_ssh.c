@@ -6,9 +6,9 @@
 #include "pki/ca/owner.h"
 #include "setup/attendant/attendant.h"
 #include "setup/node/config.h"
+#include "setup/node/jobs.h"
 #include "ssh/client/url.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
 #define SSH_DIR ATTENDANT_HOME "/.ssh"
@@ -18,12 +18,12 @@ struct member {
     struct setup *s;
     struct account account;
     struct tunnel_url url;
-    const char *user; /* of the URL, or "" */
     bool per_host;
-    char ssh_host[ADDRESS_NAME_MAX]; /* through which the member would reach its own address */
 };
 
 /* ---- As the member's account ---- */
+
+enum { ARG_DESTINATION, ARG_CONFIG, ARG_IDENTITY, ARG_COUNT }; /* "" selects the default */
 
 static void append_known_hosts(const struct sshconf_texts *paths, struct buf *out)
 {
@@ -45,30 +45,29 @@ static void append_keys(struct setup *s, const struct sshconf_texts *paths, stru
 
 /* Append the known hosts, and then each key and its certificate, all NUL-terminated. No setting is
  * passed on, because the member's account could otherwise run commands as the CA's account. */
-static void read_files(void *arg, struct buf *out)
+static void read_files(const char *const *args, struct buf *out)
 {
-    const struct member *m = arg;
-    struct arena *arena = &m->s->arena;
+    AUTO(setup_free) struct setup s = {0};
     struct sshconf_host *host = NULL;
     /* This process has no sandbox, so it runs no command that the account has configured. */
-    const struct sshconf_query query = {
-        .destination = setup_text(m->s, "%s%s%s", m->user, *m->user ? "@" : "", m->ssh_host),
-        .file = m->per_host ? NULL : "none",
-        .is_dry = true};
+    const struct sshconf_query query = {.destination = args[ARG_DESTINATION],
+                                        .file = *args[ARG_CONFIG] ? args[ARG_CONFIG] : NULL,
+                                        .is_dry = true};
     alarm(READ_S);
-    (void)setenv("HOME", m->account.home, 1); /* NOLINT(concurrency-mt-unsafe): one thread */
-    if (sshconf_host_resolve(&query, arena, &host, &m->s->err) != RC_OK)
+    if (sshconf_host_resolve(&query, &s.arena, &host, &s.err) != RC_OK)
         return;
-    if (*m->url.id)
-        tunnel_use_identity(host, m->url.id, arena);
+    if (*args[ARG_IDENTITY])
+        tunnel_use_identity(host, args[ARG_IDENTITY], &s.arena);
     for (const struct sshconf_host *h = host; h; h = h->jump) {
         append_known_hosts(&h->user_known_hosts, out);
         append_known_hosts(&h->global_known_hosts, out);
     }
     buf_append_u8(out, 0);
     for (const struct sshconf_host *h = host; h; h = h->jump)
-        append_keys(m->s, &h->identity_files, out);
+        append_keys(&s, &h->identity_files, out);
 }
+
+const struct account_job job_read_ssh_files = {"read-ssh-files", ARG_COUNT, read_files};
 
 /* ---- As the CA's account ---- */
 
@@ -115,6 +114,7 @@ enum rc ca_ssh_copy(struct setup *s)
     struct host_url parts;
     struct plan plan;
     const char *pin;
+    char ssh_host[ADDRESS_NAME_MAX]; /* through which the member would reach its own address */
     if (m.account.uid == 0 || !ca_owner_is_service(ATTENDANT_HOME))
         return err_set(&s->err, RC_PERMISSION,
                        "only moat-ca.service can copy the member's SSH key. Run: systemctl restart "
@@ -127,12 +127,13 @@ enum rc ca_ssh_copy(struct setup *s)
     if (plan_load(s, "/etc/moat", &plan, &s->err) != RC_OK ||
         tunnel_url_parse(&m.url, &s->arena, &parts, &pin, &s->err) != RC_OK)
         return s->err.rc;
-    m.user = parts.user;
     m.per_host = host_pattern_has_host(parts.addr.name);
     const char *address = plan_exists(&plan) ? plan.address : "localhost";
-    if (host_pattern_expand(parts.addr.name, address, m.ssh_host, &s->err) != RC_OK)
+    if (host_pattern_expand(parts.addr.name, address, ssh_host, &s->err) != RC_OK)
         return s->err.rc;
-    if (!account_call(&m.account, read_files, &m, &files))
+    const char *destination = setup_text(s, "%s%s%s", parts.user, *parts.user ? "@" : "", ssh_host);
+    const char *const args[ARG_COUNT] = {destination, m.per_host ? "" : "none", m.url.id};
+    if (!account_job_call(&m.account, &job_read_ssh_files, args, &files))
         return err_set(&s->err, RC_INVALID,
                        "cannot read the SSH settings of the account moat for %s. To see the cause, "
                        "run: journalctl -u moat",

@@ -4,6 +4,7 @@
 #include "core/os/dir_names.h"
 #include "net/io/loop.h"
 #include "server/datadir/recover.h"
+#include "setup/node/jobs.h"
 #include "setup/node/paths.h"
 
 #include <errno.h>
@@ -98,13 +99,14 @@ struct examination {
     struct err why;
 };
 
-static void examine_as_owner(void *arg, struct buf *out)
+static void examine_as_owner(const char *const *args, struct buf *out)
 {
-    const struct recover_place *at = arg;
     struct examination r = {0};
-    r.rc = examine_dir(at->data_dir, at->wal_dir, &r.state, &r.why);
+    r.rc = examine_dir(args[0], args[1], &r.state, &r.why);
     buf_append_slice(out, slice_of(&r, sizeof(r)));
 }
+
+const struct account_job job_examine_data = {"examine-data", 2, examine_as_owner};
 
 static struct account find_owner(const char *data)
 {
@@ -124,8 +126,10 @@ enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_
     if (owner.uid == 0)
         return examine_dir(data, wal, out, err);
     AUTO(buf_fini) struct buf answer = {0};
+    AUTO(mem_free_at) char *data_path = places_absolute(data);
+    AUTO(mem_free_at) char *wal_path = *wal ? places_absolute(wal) : mem_strdup("");
     struct examination r = {RC_IO};
-    if (account_call(&owner, examine_as_owner, &(struct recover_place){data, wal}, &answer) &&
+    if (account_job_call(&owner, &job_examine_data, ARGV(data_path, wal_path), &answer) &&
         answer.n == sizeof(r))
         memcpy(&r, answer.p, sizeof(r));
     if (r.rc != RC_OK && !*r.why.text)
@@ -136,14 +140,13 @@ enum rc node_data_examine_dir(const char *data, const char *wal, enum node_data_
     return RC_OK;
 }
 
-static void summarize(void *arg, struct buf *out)
+static void summarize(const char *const *args, struct buf *out)
 {
-    const struct node *n = arg;
     struct log quiet = {.level = LOG_FATAL};
     struct io_loop *loop = NULL;
     struct datadir dir = {0};
     struct inspect_summary summary = {0};
-    if (datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK && !dir.fresh &&
+    if (datadir_find(args[0], "", &dir, &(struct err){0}) == RC_OK && !dir.fresh &&
         io_loop_new(&(struct io_loop_options){.log = &quiet}, &loop, NULL) == RC_OK) {
         summary = inspect_summarize(io_loop_env(loop), &dir);
         io_loop_free(loop);
@@ -152,14 +155,16 @@ static void summarize(void *arg, struct buf *out)
     buf_append_slice(out, slice_of(&summary, sizeof(summary)));
 }
 
+const struct account_job job_summarize_data = {"summarize-data", 1, summarize};
+
 struct inspect_summary node_data_summarize(struct node *n)
 {
     const struct account owner = find_owner(n->places.data);
     AUTO(buf_fini) struct buf answer = {0};
     struct inspect_summary summary = {0};
     if (owner.uid == 0)
-        summarize(n, &answer);
-    else if (!account_call(&owner, summarize, n, &answer))
+        summarize(ARGV(n->places.data), &answer);
+    else if (!account_job_call(&owner, &job_summarize_data, ARGV(n->places.data), &answer))
         return summary;
     if (answer.n == sizeof(summary))
         memcpy(&summary, answer.p, sizeof(summary));

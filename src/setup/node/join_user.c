@@ -15,6 +15,7 @@
 #include "core/x509/template.h"
 #include "setup/node/client_ports.h"
 #include "setup/node/install.h"
+#include "setup/node/jobs.h"
 #include "setup/node/joining.h"
 #include "setup/node/renew_timer.h"
 #include "setup/node/unused_server.h"
@@ -423,15 +424,14 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
 
 /* ---- Without a token ---- */
 
-static void try_route(void *arg, struct buf *failure)
+static void try_route(const char *const *args, struct buf *failure)
 {
-    const struct user_join *c = arg;
     struct err why = {0};
-    if (c->runs_as.uid != 0)
-        (void)setenv("HOME", c->runs_as.home, 1); /* NOLINT(concurrency-mt-unsafe): one thread */
-    enum rc rc = renew_switch_route(c->dir, c->s->options.ssh, &why);
+    enum rc rc = renew_switch_route(args[0], strcmp(args[1], "ssh") == 0, &why);
     buf_printf(failure, "%s\n", rc == RC_OK ? "" : why.text);
 }
+
+const struct account_job job_try_route = {"try-route", 2, try_route};
 
 /* The trial runs as the owner, whose ssh_config applies from now on. */
 static enum rc switch_route(struct user_join *c)
@@ -439,7 +439,8 @@ static enum rc switch_route(struct user_join *c)
     AUTO(buf_fini) struct buf failure = {0};
     if (geteuid() == 0 && account_check_path(&c->runs_as, c->dir, &c->s->err) != RC_OK)
         return c->s->err.rc;
-    if (!account_call(&c->runs_as, try_route, c, &failure))
+    const char *const args[] = {c->dir, c->s->options.ssh ? "ssh" : "direct"};
+    if (!account_job_call(&c->runs_as, &job_try_route, args, &failure))
         return err_set(&c->s->err, RC_IO, "cannot run a process as the owner of %s", c->dir);
     failure.n--; /* the line break */
     c->s->changed = failure.n == 0;

@@ -14,6 +14,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'init.c',
   'init_key.c',
   'install.c',
+  'jobs.c',
   'join_again.c',
   'join_member.c',
   'join_plan.c',

@@ -12,6 +12,7 @@
 #include "setup/node/config.h"
 #include "setup/node/data.h"
 #include "setup/node/host.h"
+#include "setup/node/jobs.h"
 #include "setup/node/locate.h"
 #include "setup/node/membership.h"
 #include "setup/node/preflight.h"
@@ -80,14 +81,16 @@ static void add_others(struct move *m, const struct slice *urls, size_t n)
             m->others.v[m->others.n++] = slice_str(arena_string(&m->s->arena, urls[i]));
 }
 
-static void report_store(void *data_dir, struct buf *out)
+static void report_store(const char *const *args, struct buf *out)
 {
     struct pb_recover_report report;
     AUTO(arena_fini) struct arena arena = {0};
-    if (recover_report(&(struct recover_place){data_dir, ""}, &arena, &report, &(struct err){0}) ==
+    if (recover_report(&(struct recover_place){args[0], ""}, &arena, &report, &(struct err){0}) ==
         RC_OK)
         wire_encode(&wire_recover_report, &report, out);
 }
+
+const struct account_job job_report_store = {"report-store", 1, report_store};
 
 /* The member's own data shows whether it is the only voter, even if its address is gone. */
 static enum rc find_cluster(struct move *m)
@@ -99,7 +102,7 @@ static enum rc find_cluster(struct move *m)
     struct slice *url = arena_alloc(&m->s->arena, sizeof(*url));
     *url = slice_str(plan_url(m->s, &local, local.client_port));
     AUTO(buf_fini) struct buf report = {0};
-    if (account_call(&n->account, report_store, n->places.data, &report) &&
+    if (account_job_call(&n->account, &job_report_store, ARGV(n->places.data), &report) &&
         wire_decode(&wire_recover_report, arena_copy(&m->s->arena, buf_slice(&report)),
                     &m->s->arena, &stored) == RC_OK) {
         m->next.member_id = stored.member_id;

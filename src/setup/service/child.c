@@ -1,6 +1,7 @@
 #include "setup/service/child.h"
 
 #include "core/os/random.h"
+#include "setup/command/separate.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -96,7 +97,7 @@ int child_exit_status(void)
 struct launch {
     const char *program;
     char **argv;
-    char **envp;
+    char *notify; /* the variable NOTIFY_SOCKET, with its value */
     pid_t parent;
 };
 
@@ -121,22 +122,19 @@ static char **arguments_for(const struct service *v)
 }
 
 /* The server would warn about ETCD_ variables, which its configuration file overrides. */
-static char **environment_for(const struct service *v, const char *socket_name)
+static char **environment_for(const struct service *v, char *notify)
 {
     size_t count = 0;
     while (environ[count])
         count++;
-    char **envp = arena_zalloc(&v->s->arena, (count + 3) * sizeof(*envp));
+    char **envp = arena_zalloc(&v->s->arena, (count + 2) * sizeof(*envp));
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {
         struct slice name = slice_before(slice_str(environ[i]), '=');
-        if (!slice_has_prefix(name, SLICE_LIT("ETCD_")) && !slice_is(name, "NOTIFY_SOCKET") &&
-            !(v->account.uid != 0 && slice_is(name, "HOME")))
+        if (!slice_has_prefix(name, SLICE_LIT("ETCD_")) && !slice_is(name, "NOTIFY_SOCKET"))
             envp[kept++] = environ[i];
     }
-    envp[kept++] = setup_text(v->s, "NOTIFY_SOCKET=@%s", socket_name);
-    if (v->account.uid != 0)
-        envp[kept] = setup_text(v->s, "HOME=%s", v->account.home);
+    envp[kept] = notify;
     return envp;
 }
 
@@ -151,15 +149,18 @@ static NORETURN void become_server(const struct service *v, const struct launch 
     (void)dup2(null, STDOUT_FILENO);
     if (log >= 0)
         (void)dup2(log, STDERR_FILENO);
-    /* A change of user would clear the death signal, so that is set afterwards. */
-    bool ready = account_become(a, NULL, 0) && (a->uid == 0 || chdir("/") == 0) &&
-                 prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == l->parent;
+    /* For another account, this process stays as the server's supervisor, and must then hold none
+     * of the command's locks. */
+    bool ready = prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == l->parent &&
+                 (a->uid == 0 || separate_drop_descriptors(-1)) &&
+                 separate_become(a, &(struct separate_options){0});
     sigemptyset(&none);
     (void)pthread_sigmask(SIG_SETMASK, &none, NULL);
     if (ready) {
-        execvpe(l->program, l->argv, l->envp);
+        char **envp = environment_for(v, l->notify);
+        execvpe(l->program, l->argv, envp);
         /* The service's account may be unable to enter the program's directory. */
-        execve("/proc/self/exe", l->argv, l->envp);
+        execve("/proc/self/exe", l->argv, envp);
     }
     (void)!write(STDERR_FILENO, failed, sizeof(failed) - 1);
     _exit(CANNOT_RUN);
@@ -186,8 +187,8 @@ enum rc child_start(const struct service *v)
     uint64_t id;
     os_random(&id, sizeof(id));
     const char *socket_name = setup_text(s, "moat-%016" PRIx64, id);
-    const struct launch l = {setup_program(s), arguments_for(v), environment_for(v, socket_name),
-                             getpid()};
+    const struct launch l = {setup_program(s), arguments_for(v),
+                             setup_text(s, "NOTIFY_SOCKET=@%s", socket_name), getpid()};
     struct pollfd notify = {.fd = open_notify_socket(socket_name), .events = POLLIN};
     bool started = notify.fd >= 0 && spawn(v, &l);
     enum rc rc = started ? RC_OK : rc_of_errno(errno);

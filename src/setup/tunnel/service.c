@@ -2,6 +2,8 @@
 
 #include "core/base/fd.h"
 #include "core/os/lock.h"
+#include "setup/command/separate.h"
+#include "setup/service/child.h"
 #include "setup/service/systemd.h"
 #include "setup/tunnel/local_hub.h"
 #include "ssh/client/tunnel.h"
@@ -128,8 +130,10 @@ static enum rc run_here(struct device *d, void (*ready)(void *arg), void *arg)
         mkdir("/run/moat-tunnel", 0755) == 0) /* where root's `moat tunnel status` looks */
         (void)chmod("/run/moat-tunnel", 0755);
     if ((socket && account_make_dir(&d->account, socket, &s->err) != RC_OK) ||
-        !account_become(&d->account, NULL, 0))
+        !separate_become(&d->account, &(struct separate_options){0}))
         return err_set(&s->err, RC_PERMISSION, "cannot switch to the account %s", d->account.name);
+    if (socket)
+        child_catch_signals(); /* this is another process now */
     if (d->token.inner_port > 0 && service_start(&hub) != RC_OK)
         return s->err.rc;
     setup_say("The tunnel runs until this command is stopped. To start it again, run: moat join "
