@@ -14,6 +14,8 @@ create_accounts()
         [ -d /var/lib/$name ] || install -d -o $name -g moat-backup -m 0700 /var/lib/$name
     done
     account moat-ca /var/lib/moat-ca
+    # Root's moat-renew@ and moat-listen@ talk to the cluster as this user.
+    account moat-client /nonexistent
     # "moat hub" switches to this user when root starts it.
     account moat-hub /nonexistent
     account moat-proxy /var/lib/moat-proxy

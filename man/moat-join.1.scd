@@ -172,6 +172,11 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	Stay in the foreground, and forward the ports that an earlier *--listen* has set. The local ports stay open even
 	while no member is reachable.
 
+*--unprivileged*
+	With *--renew* or *--forward*, when run as root, talk to the cluster as the account *moat-client*, or as *nobody* if
+	that account does not exist. That process works on a copy of the client directory in _/tmp_. The services use this
+	option; see docs/reference/services.md. For other accounts, the option has no effect.
+
 *--renew*
 	See *Renewal* above.
 

@@ -81,6 +81,7 @@ const struct flag setup_join_flags[] = {
     {"ssh-route", FLAG_STRING, NULL, "with --renew, the printed word with the new host keys"},
     {"trust", FLAG_STRING, NULL,
      "approve a new CA or recovery key: the printed word, a file, or -"},
+    {"unprivileged", FLAG_BOOL, NULL, "as root, run --renew or --forward as the user moat-client"},
     FORMAT_FLAG,
 };
 

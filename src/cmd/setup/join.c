@@ -11,6 +11,7 @@
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
 #include "setup/service/child.h"
+#include "setup/service/worker.h"
 #include "setup/tunnel/client_join.h"
 
 #include <signal.h>
@@ -62,6 +63,25 @@ static int renew_moved(struct cli *cli, const char *dir)
     return report_renewal(dir, renew_all_moved(dir, urls, given->list_n));
 }
 
+static bool needs_worker(const struct cli *cli)
+{
+    return flag_bool(&cli->flags, "unprivileged") && geteuid() == 0;
+}
+
+static int renew_dirs(const char *dir, void *arg)
+{
+    const struct cli *cli = arg;
+    if (!flag_bool(&cli->flags, "follow"))
+        return report_renewal(dir, renew_all(dir, false));
+    /* Files are replaced atomically. Process 1 of a container has no default action for these. */
+    (void)signal(SIGTERM, exit_quietly);
+    (void)signal(SIGINT, exit_quietly);
+    if (output_is_due())
+        (void)report_renewal(dir, renew_all(dir, true));
+    renew_follow(dir, -1);
+    return 0;
+}
+
 static int renew(struct cli *cli)
 {
     const char *dir = flag_string(&cli->flags, "dir");
@@ -80,17 +100,15 @@ static int renew(struct cli *cli)
         return setup_end(&s, s.err.rc);
     if (flag_changed(&cli->flags, "endpoints"))
         return renew_moved(cli, dir);
+    if (needs_worker(cli)) {
+        bool has_hub = !dir && hub_members_has_clients();
+        return worker_run(&s, &(struct worker_task){dir, .uses_all = true, renew_dirs, cli,
+                                                    .ask = has_hub ? hub_members_ask : NULL,
+                                                    .store = hub_members_store});
+    }
     if (!dir)
         hub_members_renew();
-    if (!flag_bool(&cli->flags, "follow"))
-        return report_renewal(dir, renew_all(dir, false));
-    /* Files are replaced atomically. Process 1 of a container has no default action for these. */
-    (void)signal(SIGTERM, exit_quietly);
-    (void)signal(SIGINT, exit_quietly);
-    if (output_is_due())
-        (void)report_renewal(dir, renew_all(dir, true));
-    renew_follow(dir, -1);
-    return 0;
+    return renew_dirs(dir, cli);
 }
 
 /* Stop at the token's last line, so that a terminal needs no end of file. */
@@ -210,17 +228,27 @@ static int change_client(struct cli *cli)
     return join_user_again(&j, flag_given(&cli->flags, "owner"));
 }
 
+static int forward_ports(const char *dir, void *arg)
+{
+    struct setup s = {.cli = arg};
+    return setup_end(&s, forwarder_run(dir, &s.err));
+}
+
 static int forward(struct cli *cli)
 {
+    static const char *const accepted[] = {"dir", "forward", "unprivileged"};
     struct setup s = {.cli = cli};
     const char *dir = flag_string(&cli->flags, "dir");
+    dir = *dir ? dir : NULL;
     for (const struct flag_value *v = cli->flags.v; v < cli->flags.v + cli->flags.n; v++)
-        if (cli->args.n > 0 || (v->changed && strcmp(v->flag->name, "forward") != 0 &&
-                                strcmp(v->flag->name, "dir") != 0))
-            return cli_usage_error(
-                cli,
-                "--forward accepts only --dir; set the ports with `moat join --ssh --listen PORT`");
-    return setup_end(&s, forwarder_run(*dir ? dir : NULL, &s.err));
+        if (cli->args.n > 0 ||
+            (v->changed &&
+             !texts_contain((struct texts){accepted, ARRAY_LEN(accepted)}, v->flag->name)))
+            return cli_usage_error(cli, "--forward accepts only --dir and --unprivileged; set the "
+                                        "ports with `moat join --ssh --listen PORT`");
+    if (needs_worker(cli))
+        return worker_run(&s, &(struct worker_task){dir, .run = forward_ports, .arg = cli});
+    return forward_ports(dir, cli);
 }
 
 static int start_again(struct cli *cli)
@@ -259,6 +287,11 @@ int moat_join(struct cli *cli)
         return cli_usage_error(cli, "--to needs a token");
     if (cli->args.n == 0 && flag_changed(&cli->flags, "listen") && !flag_bool(&cli->flags, "ssh"))
         return cli_usage_error(cli, "--listen needs a token, or --ssh on an enrolled client");
+    if (flag_bool(&cli->flags, "unprivileged") &&
+        (!flag_bool(&cli->flags, "renew") ||
+         first_given(cli, (const char *const[]){"endpoints", "ssh-route", "trust", NULL})))
+        return cli_usage_error(cli, "--unprivileged needs --forward, or --renew without "
+                                    "--endpoints, --ssh-route and --trust");
     if (flag_changed(&cli->flags, "trust"))
         return moat_join_trust(cli);
     if (flag_bool(&cli->flags, "renew"))

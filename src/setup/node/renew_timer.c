@@ -3,6 +3,7 @@
 #include "core/os/atomic_file.h"
 #include "setup/profile/renew.h"
 #include "setup/service/systemd.h"
+#include "setup/service/worker.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -60,9 +61,10 @@ void renew_timer_enable(struct setup *s, const struct account *owner, const char
     setup_say("To renew the certificate automatically, add this line with `crontab %s-e`:",
               other ? setup_text(s, "-u %s ", setup_word(s, owner->name)) : "");
     AUTO(buf_fini) struct buf line = {0};
-    for (const char *at = setup_text(s, "%s join --renew --dir %s", setup_word(s, setup_program(s)),
-                                     setup_word(s, dir));
-         *at; at++)
+    const char *flag = !other && worker_account(s).uid != 0 ? " --unprivileged" : "";
+    const char *command = setup_text(s, "%s join --renew%s --dir %s",
+                                     setup_word(s, setup_program(s)), flag, setup_word(s, dir));
+    for (const char *at = command; *at; at++)
         buf_printf(&line, "%s%c", *at == '%' ? "\\" : "", *at); /* cron reads % as a line break */
     setup_say("  @daily %s >/dev/null", arena_string(&s->arena, buf_slice(&line)));
 }

@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'copy.c',
   'endpoints.c',
   'follow.c',
   'local_ports.c',

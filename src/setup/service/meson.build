@@ -3,4 +3,6 @@ lib = static_library(folder.underscorify(), files(
   'service.c',
   'systemd.c',
   'tool.c',
+  'worker.c',
+  'worker_ssh.c',
 ), kwargs: folder_options)
