@@ -4,28 +4,23 @@
 #include "server/datadir/recover.h"
 
 #include "cmd/common/cmd.h"
+#include "cmd/data/recover_owner.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/cli/table.h"
-#include "core/os/account.h"
 #include "core/os/atomic_file.h"
 #include "core/text/shell_quote.h"
 #include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
 #include "server/datadir/restore.h"
-#include "setup/command/separate.h"
 #include "setup/profile/places.h"
 #include "setup/service/systemd.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-#define GROUPS_MAX 64
 
 static int fail(const struct err *err, enum rc rc)
 {
@@ -42,56 +37,6 @@ static enum rc stop_service(const char *unit, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }
 
-/* If run as root, find the account that owns the database. If not run as root, set *out to {0}. The
- * caller switches from root to that account, for two reasons: the server must be able to open the
- * new files, and another account's files must not be processed with root's privileges. */
-static enum rc find_owner(const struct local_member *m, struct account *out, struct err *err)
-{
-    struct stat st;
-    *out = (struct account){0};
-    if (geteuid() != 0)
-        return RC_OK;
-    if (stat(m->db, &st) != 0)
-        return errno == ENOENT
-                   ? err_set(err, RC_NOT_FOUND,
-                             "%s does not exist: specify the server's --data-dir", m->db)
-                   : err_set(err, rc_of_errno(errno), "cannot examine %s: %s", m->db,
-                             strerrordesc_np(errno));
-    *out = (struct account){.uid = st.st_uid, .gid = st.st_gid};
-    enum rc rc = account_check_path(out, m->db, err);
-    return rc == RC_OK && *m->wal_dir ? account_check_path(out, m->wal_dir, err) : rc;
-}
-
-static const char *absolute_path(const char *path, struct arena *arena)
-{
-    AUTO(mem_free_at) char *absolute = *path ? places_absolute(path) : NULL;
-    return absolute ? arena_string(arena, slice_str(absolute)) : "";
-}
-
-/* The owner's process does not get root's working directory, so the paths in *m may change. */
-static enum rc become_owner(const struct account *owner, struct local_member *m, bool prompts,
-                            struct err *err)
-{
-    gid_t groups[GROUPS_MAX];
-    AUTO(os_account_fini) struct os_account a = {0};
-    if (owner->uid == 0)
-        return RC_OK;
-    bool is_relative = *m->data_dir != '/';
-    m->data_dir = absolute_path(m->data_dir, &m->arena);
-    m->wal_dir = absolute_path(m->wal_dir, &m->arena);
-    bool known = os_account_find_uid(owner->uid, &a, NULL) == RC_OK;
-    const struct separate_options opt = {groups,
-                                         known ? os_account_groups(&a, groups, GROUPS_MAX) : 0,
-                                         .dir = m->data_dir, .reads_line = prompts};
-    if (!separate_become(owner, &opt))
-        return err_set(err, RC_PERMISSION,
-                       "cannot switch to the owner of %s: run this command as user %u", m->db,
-                       (unsigned)owner->uid);
-    if (is_relative && access(m->data_dir, X_OK) != 0) /* such as a copy below /root */
-        m->data_dir = ".";
-    return RC_OK;
-}
-
 /* Create the recovery report, which describes the local member's data. If run as root, this
  * function also switches the process to the account that owns the data. */
 static enum rc report_local(const struct cli *cli, bool stop, bool prompts, struct local_member *m,
@@ -102,11 +47,11 @@ static enum rc report_local(const struct cli *cli, bool stop, bool prompts, stru
     enum rc rc = local_member_find(flag_string(&cli->flags, "data-dir"),
                                    flag_string(&cli->flags, "wal-dir"), m, err);
     if (rc == RC_OK)
-        rc = find_owner(m, &owner, err);
+        rc = recover_find_owner(m, &owner, err);
     if (rc == RC_OK && stop && *m->unit)
         rc = stop_service(m->unit, err);
     if (rc == RC_OK)
-        rc = become_owner(&owner, m, prompts, err);
+        rc = recover_become_owner(&owner, m, prompts, err);
     if (rc != RC_OK)
         return rc;
     rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);

@@ -34,7 +34,4 @@ MUST_USE enum rc profile_copy_accept(const char *dir, const struct profile_files
                                      const struct profile_files *changed,
                                      const struct profile_settings *members, struct err *err);
 
-/* If dir is a copy, wait until the original has this certificate too. */
-MUST_USE enum rc profile_copy_await(const char *dir, struct slice cert, struct err *err);
-
 #endif
