@@ -16,7 +16,8 @@ from invited import form
 DEBIAN = CHECKOUT / "debian"
 MONITORING = "docs/howto/monitoring.md"
 EXPOSURE_MAX = 2.0
-EXPOSURE_EXCEPTIONS = {"moat-hub.service": 3.5}  # the hub starts as root
+# These services can start as root, and then need the right to change their user.
+EXPOSURE_EXCEPTIONS = {"moat-hub.service": 3.5, "moat-listen@x.service": 2.2, "moat-renew@x.service": 2.2}
 
 
 def units(scratch):

@@ -11,6 +11,7 @@ from hosts import Site
 from howto import blocks
 from init_site import BACKUP, MEMBERS, REPLACE, SECURE, Reader, members, voters
 from invited import form, suggested, tokens_in, tokens_of
+from processes import family
 from quorum_howto import recover_quorum
 from routes import both_routes
 
@@ -250,7 +251,7 @@ def containers(scratch):
         pid = first_process(word)
         children = Path(f"/proc/{pid}/task/{pid}/children")
         wait_for(lambda path=children: len(read(path).split()) == 1, 30, "the orphan to be reaped")
-        same(os.stat(f"/proc/{int(read(children))}").st_uid, uid)
+        same(os.stat(f"/proc/{family(pid)[-1]}").st_uid, uid)  # root supervises another account's server
         os.kill(pid, signal.SIGTERM)
         same(program.ends(), 0, program.log())
 
