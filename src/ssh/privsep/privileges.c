@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/must.h"
+#include "core/base/secret.h"
 #include "ssh/policy/account.h"
 
 #include <dirent.h>
@@ -99,10 +100,31 @@ static enum rc cannot_become(uid_t uid, struct err *err)
         uid, strerrordesc_np(errno));
 }
 
+/* Remove root's variables, which may hold secrets, and the input, which may be root's terminal. */
+static void forget_caller(void)
+{
+    char **kept = environ;
+    for (char **variable = environ; *variable; variable++) {
+        struct slice name = slice_before(slice_str(*variable), '=');
+        if (slice_is(name, "NOTIFY_SOCKET") || slice_is(name, "TZ"))
+            *kept++ = *variable;
+        else
+            secret_wipe(*variable, strlen(*variable));
+    }
+    *kept = NULL;
+    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (null < 0)
+        return;
+    (void)dup2(null, STDIN_FILENO);
+    close(null);
+}
+
 enum rc privileges_drop(const struct privileges *p, struct err *err)
 {
     struct __user_cap_header_struct version = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
+    if (p->uid != geteuid())
+        forget_caller();
     if (p->uid != geteuid() && (setgroups(0, NULL) != 0 || setresgid(p->gid, p->gid, p->gid) != 0 ||
                                 setresuid(p->uid, p->uid, p->uid) != 0))
         return cannot_become(p->uid, err);

@@ -82,6 +82,15 @@ def separation(scratch):
     same([remembers(pid, seed, lines[3]) for pid in (hub, keeper, signer)], [False, False, True])
 
 
+@test("the hub's unprivileged processes have neither root's variables nor its input")
+def forgets_root(scratch):
+    lab = tenant(scratch)
+    line = f"env ROOT_SECRET=1 moat hub -D -e -f {lab.config((), 22)} {STATE} </etc/passwd"
+    hub, _, signer = processes(lab.start(line).logs("Server listening"))
+    for pid in (hub, signer):
+        same((remembers(pid, b"ROOT_SECRET"), os.readlink(f"/proc/{pid}/fd/0")), (False, "/dev/null"))
+
+
 @test("when one of the three is killed the others end; a user moat-hub takes over from nobody")
 def together(scratch):
     lab = Lab(scratch)
