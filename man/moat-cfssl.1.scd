@@ -65,7 +65,8 @@ only errors, and 4 nothing.
 	*-tls-cert* and *-tls-key* enable TLS, and *-min-tls-version* 1.3 rejects TLS 1.2.
 	*-mutual-tls-ca* requires client certificates. If you remove a CA from the *-mutual-tls-ca* file, the server
 	disconnects the clients with certificates from that CA. *-mutual-tls-cn* _REGEX_ restricts the clients' common
-	names.
+	names. With *-mutual-tls-ca*, a request from a web browser (one with an _Origin_ or _Sec-Fetch-_ header) gets
+	status 403.
 
 *info* *-remote* _URL_ [*-label* _NAME_]
 	Print a signing server's CA and profile.

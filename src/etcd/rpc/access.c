@@ -1,6 +1,7 @@
 #include "etcd/rpc/access.h"
 
 #include "core/text/url_split.h"
+#include "net/http/browser.h"
 #include "net/http/on_behalf.h"
 
 #include "core/text/utf8.h"
@@ -94,31 +95,29 @@ bool access_trusts(const struct rpc_access *a, const struct http_peer *peer)
     return false;
 }
 
-struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
-                         const struct http_request *request, struct buf *scratch)
+static struct slice certified_name(const struct rpc_access *a, const struct http_peer *peer,
+                                   const struct http_request *request, struct buf *scratch)
 {
     return access_trusts(a, peer) && on_behalf_decode(request, scratch) ? buf_slice(scratch)
                                                                         : peer->name;
 }
 
-/* Return true if the request has a header that browsers add, and that web pages can neither set nor
- * remove. The client certificate of such a request must not identify a user. A browser presents its
- * certificate on behalf of any page, so a hostile page could act as that user (cross-site request
- * forgery). */
-static bool is_from_browser(const struct http_request *request)
+bool access_has_name(const struct rpc_access *a, const struct http_peer *peer,
+                     const struct http_request *request)
 {
-    static const char *const names[] = {"origin", "sec-fetch-site", "sec-fetch-mode",
-                                        "sec-fetch-dest", "sec-fetch-user"};
-    for (size_t i = 0; i < ARRAY_LEN(names); i++)
-        if (http_request_header(request, names[i]).p)
-            return true;
-    return false;
+    AUTO(buf_fini) struct buf scratch = {0};
+    return certified_name(a, peer, request, &scratch).n > 0;
+}
+
+struct slice access_user(const struct rpc_access *a, const struct http_peer *peer,
+                         const struct http_request *request, struct buf *scratch)
+{
+    struct slice name = certified_name(a, peer, request, scratch);
+    return name.n > 0 && http_is_from_browser(request) ? (struct slice){0} : name;
 }
 
 struct slice access_json_user(const struct rpc_access *a, const struct http_peer *peer,
                               const struct http_request *request, struct buf *scratch)
 {
-    if (!a->json_as_name || is_from_browser(request))
-        return (struct slice){0};
-    return access_user(a, peer, request, scratch);
+    return a->json_as_name ? access_user(a, peer, request, scratch) : (struct slice){0};
 }

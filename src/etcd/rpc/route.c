@@ -199,8 +199,7 @@ static bool redirect(const struct rpc_server *s, struct http_stream *stream,
 static bool has_ignored_cert_name(const struct rpc_server *s, const struct http_peer *peer,
                                   const struct http_request *request)
 {
-    AUTO(buf_fini) struct buf name = {0};
-    return access_user(&s->opt.access, peer, request, &name).n > 0 && s->opt.json &&
+    return access_has_name(&s->opt.access, peer, request) && s->opt.json &&
            !s->opt.access.json_with_names && s->opt.has_users && s->opt.has_users(s->opt.arg) &&
            (slice_has_prefix(request->path, SLICE_LIT("/v3/")) ||
             slice_has_prefix(request->path, SLICE_LIT("/v3beta/")));

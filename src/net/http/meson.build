@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'authority.c',
+  'browser.c',
   'client.c',
   'conn.c',
   'date.c',

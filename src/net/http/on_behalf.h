@@ -2,7 +2,8 @@
  *
  * A proxy removes this header (metadata in gRPC) from its client's request and adds its own. The
  * value is the percent-encoded (RFC 3986 2.1) user name from the client's verified certificate, or
- * empty if the client has no certificate. A server accepts the header only from the users listed in
+ * empty if the client has no certificate or is a browser. A server accepts the header only from the
+ * users listed in
  * --trusted-proxy, and then attributes the request to the client, never to the proxy. A request
  * without the header is attributed to the proxy. Tokens and passwords are forwarded unchanged. */
 #ifndef MOAT_NET_HTTP_ON_BEHALF_H

@@ -2,6 +2,7 @@
 
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "net/http/browser.h"
 #include "net/http/on_behalf.h"
 
 #define ADDED 4u /* maximum number of headers that the proxy adds to a request */
@@ -97,7 +98,8 @@ struct http_request headers_of_request(const struct http_request *in,
         v[n++] = (struct http_header){forwarded, arena_copy(arena, buf_slice(&text))};
     v[n++] = (struct http_header){SLICE_LIT("via"), origin->via};
     buf_clear(&text);
-    on_behalf_encode(origin->client->name, &text);
+    if (!http_is_from_browser(in)) /* a member of an earlier release would accept the name */
+        on_behalf_encode(origin->client->name, &text);
     v[n++] = (struct http_header){SLICE_LIT(ON_BEHALF_HEADER), arena_copy(arena, buf_slice(&text))};
     if (origin->body_bytes > 0 || !slice_eq(in->method, SLICE_LIT("GET"))) {
         buf_clear(&text);
