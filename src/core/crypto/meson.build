@@ -3,6 +3,7 @@ lib = static_library(folder.underscorify(), files(
   'digest.c',
   'jwt.c',
   'jwt_key.c',
+  'key_memory.c',
   'key_serial.c',
   'paths.c',
   'pem_text.c',

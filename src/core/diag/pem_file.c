@@ -3,6 +3,7 @@
 #include "core/base/must.h"
 #include "core/base/secret.h"
 #include "core/base/text.h"
+#include "core/crypto/key_memory.h"
 #include "core/crypto/system.h"
 
 #include <errno.h>
@@ -177,6 +178,8 @@ void pem_file_read(struct pem_file *f, const char *path, enum file_role role)
     struct buf text = {0};
     struct stat st;
     *f = (struct pem_file){.path = path, .role = role};
+    if (role & ROLE_KEY)
+        key_memory_guard();
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) != 0) {
         f->error = errno;

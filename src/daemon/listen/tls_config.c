@@ -380,7 +380,6 @@ static enum rc load(struct tls_config *s, struct err *err)
     tls.key = s->serves_both ? s->both_keys : s->key;
     tls.server = true;
     tls.protocols = "h2,http/1.1";
-    tls_guard_keys();
     s->tls = tls_new(&tls, err);
     if (!s->tls)
         return err->rc;

@@ -13,11 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Total size and minimum allocation of OpenSSL's secure heap; both must be powers of two. Each
- * private key, with its intermediate values, needs a few KiB. */
-#define KEYS_BYTES (256u << 10)
-#define KEYS_PIECE 32u
-
 /* A server's default TLS 1.2 cipher suites. They are limited to those that security scanners
  * accept. */
 #define SUITES_12 "ECDHE+AESGCM:ECDHE+CHACHA20"
@@ -33,12 +28,6 @@ static enum rc load_trusted(SSL_CTX *ctx, const struct tls_options *opt, struct 
         return RC_OK;
     }
     return files_load_cas(opt->cacert, opt->server, ctx, err);
-}
-
-void tls_guard_keys(void)
-{
-    if (!CRYPTO_secure_malloc_initialized()) /* on failure, keys use the normal heap */
-        (void)CRYPTO_secure_malloc_init(KEYS_BYTES, KEYS_PIECE);
 }
 
 /* Encode the ALPN protocol list, with a length byte before each name (RFC 7301 3.1). */

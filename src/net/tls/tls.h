@@ -69,10 +69,6 @@ struct tls_options {    /* copied; files are PEM, and NULL or "" means no file *
 
 struct tls;
 
-/* Keep private keys that are loaded after this call out of core dumps and swap, as far as the
- * kernel allows. Intended for daemons. May be called more than once. */
-void tls_guard_keys(void);
-
 /* Load the settings. On failure, returns NULL, and err names the file and the problem. */
 struct tls *tls_new(const struct tls_options *opt, struct err *err);
 /* Read the files again. On failure, the settings are unchanged and err has the reason. */

@@ -1,7 +1,9 @@
 /* serve - the network side of `cfssl serve`. It accepts connections, with TLS if a certificate is
  * configured, and passes each HTTP request to pki/cfssl/handlers.h. */
 #include "core/base/mem.h"
+#include "core/crypto/key_memory.h"
 #include "daemon/life/daemon.h"
+#include "net/http/browser.h"
 #include "net/http/http.h"
 #include "net/io/listener.h"
 #include "net/tls/layer.h"
@@ -46,8 +48,11 @@ struct call {
 static void *on_request(struct http_handler *h, struct http_stream *s, const struct http_request *r)
 {
     struct call *call = mem_zalloc(sizeof(*call));
-    (void)h;
     call->stream = s;
+    /* With -mutual-tls-ca, the client's certificate is what authorizes a request. */
+    if (cfssl_flag(CONTAINER_OF(h, struct serve, handler)->c, "mutual-tls-ca") &&
+        http_is_from_browser(r))
+        call->refused = 403;
     buf_append_slice(&call->method, r->method);
     buf_append_slice(&call->path, r->path);
     return call;
@@ -272,7 +277,7 @@ enum rc cfssl_serve(struct cfssl *c)
         .unmanaged = true, .arg = &s, .start = start, .stop = stop, .on_signal = on_signal};
     struct signer signer = {0};
     struct err err = {0};
-    tls_guard_keys();
+    key_memory_guard(); /* for the CA's key */
     enum rc rc = cfssl_signer_open(c, &signer);
     if (rc == RC_OK && signer.remote.url)
         rc = cfssl_fail(

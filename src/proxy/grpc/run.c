@@ -105,7 +105,6 @@ static enum rc open_outgoing(struct grpc_proxy_daemon *d, const struct tls_optio
 {
     struct tls_options page = *to;
     page.protocols = "http/1.1";
-    tls_guard_keys();
     d->opt.cluster.tls = client_tls_new(to, err);
     d->opt.page_tls = d->opt.cluster.tls ? client_tls_new(&page, err) : NULL;
     if (!d->opt.page_tls)

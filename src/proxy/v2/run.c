@@ -220,7 +220,6 @@ static enum rc open_tls(struct proxy_daemon *d, struct err *err)
                        "a proxy cannot use --pki: issue certificates with `moat pki issue`, and "
                        "set --cert-file and --peer-cert-file");
     d->shows_certificate = has_pair(own);
-    tls_guard_keys();
     clients.proxy = true;
     /* A proxy has no peer listener, so load the peer TLS settings only if a certificate is set. */
     peers.enabled = text_is_set(peer->cert);

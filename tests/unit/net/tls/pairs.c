@@ -71,7 +71,6 @@ static int begin(void **state)
 {
     struct set *s = mem_zalloc(sizeof(*s));
     struct err err = {0};
-    tls_guard_keys();
     strcpy(s->dir, "/tmp/moat-tls-XXXXXX");
     assert_non_null(mkdtemp(s->dir));
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
