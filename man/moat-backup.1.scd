@@ -186,7 +186,8 @@ has no full snapshot yet. */health* also returns 503 if the backup's age exceeds
 *moat\_backup\_last\_base\_timestamp\_seconds*, *moat\_backup\_last\_drill\_timestamp\_seconds*,
 *moat\_backup\_last\_drill\_success*
 	The times of the newest full snapshot and of the last *backup drill*, or 0 if there is none.
-	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed.
+	*moat\_backup\_last\_drill\_success* is 1 if the last drill passed. *backup run* verifies the drill's signature,
+	but a compromised *backup run* can report any value. *backup status* verifies the signature independently.
 
 *moat\_backup\_untested\_timeline\_timestamp\_seconds*
 	When the current timeline began, if the last drill tested an earlier timeline; otherwise 0.

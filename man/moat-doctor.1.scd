@@ -273,7 +273,9 @@ _backup-gap_ (warning)
 _backup-drill-failed_ (error), _backup-drill-overdue_ (warning)
 	The last test restore (*moat backup drill*) has failed, or none has run for 50 hours. A test restore is also overdue
 	if the backup began a new timeline more than 50 hours ago, and that timeline is untested. A test restore's result
-	may reach *moat doctor* with a delay; see DRILL in *moat-backup*(1).
+	may reach *moat doctor* with a delay; see DRILL in *moat-backup*(1). *moat doctor* verifies the result's signature
+	only if it reads the backup itself (*--backup*). Otherwise, it marks the result as reported by the writer, and
+	_source_ is _report_ in JSON.
 
 _backup-unreadable_, _backup-damaged_ (error)
 	The bucket cannot be read, or an object fails verification. *moat doctor* verifies only the newest objects, and each

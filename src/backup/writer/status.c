@@ -116,9 +116,9 @@ static void write_metrics(const struct writer *w, struct buf *out)
         {"moat_backup_last_base_timestamp_seconds", w->bases.last.time_ms,
          "Unix time of the newest base, or 0."},
         {"moat_backup_last_drill_timestamp_seconds", f->drill.name.time_ms,
-         "Unix time of the last drill, or 0."},
+         "Unix time of the last drill as this writer reports it, or 0."},
         {"moat_backup_last_drill_success", f->drill.drill.passed,
-         "1 if the last drill passed, otherwise 0."},
+         "1 if this writer reports that the last drill passed, otherwise 0."},
         {"moat_backup_untested_timeline_timestamp_seconds", f->untested_ms,
          "Unix time at which the current timeline began if the last drill tested an earlier one, "
          "otherwise 0."},

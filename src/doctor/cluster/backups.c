@@ -161,6 +161,8 @@ static void print_backup(const struct known_backup *k, struct buf *out)
         time_span_append(k->drill_age_ms, out);
         buf_append_str(out, k->facts.drill_passed ? " ago, passed" : " ago, failed");
         buf_append_str(out, k->untested_age_ms >= 0 ? ", but it tested an earlier timeline" : "");
+        /* A report has no signature, whereas a drill in the bucket has been verified. */
+        buf_append_str(out, k->from_bucket ? "" : " (reported by the writer, not verified)");
     }
     buf_printf(out, ". ID: %s.\n", k->id);
 }

@@ -112,6 +112,8 @@ static void append_drill(const struct view_backup *b, struct buf *out)
         append_ago(b->drill_age_ms, out);
     if (b->drill_earlier_timeline)
         buf_append_str(out, "<small>It tested an earlier timeline.</small>");
+    if (ran && b->read_s == 0)
+        buf_append_str(out, "<small>Reported by the writer, not verified.</small>");
     end_fact(out);
 }
 

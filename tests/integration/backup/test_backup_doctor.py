@@ -46,7 +46,7 @@ def every_member(scratch):
     backup("drill", "--key", backup.key)
     backup.once()
     doctor.finds()
-    has(doctor.run()[1], "ago, passed.")
+    has(doctor.run()[1], "ago, passed (reported by the writer, not verified).")
     has(backup("forget", backup.dir + "/"), "from 3 members")
     for number in range(16):
         send(first, target=f"s3://other/{number}")
@@ -117,8 +117,11 @@ def from_bucket(scratch, kind):
     doctor.finds()
     (found,) = doctor.report["backups"]
     same((found["source"], found["newest_revision"], found["drill_passed"]), ("bucket", 2, True))
+    has(doctor.run()[1], "ago, passed.")
     flags = ["--endpoints", server.url, "--backup", backup.config, PATIENT]
-    Web(scratch, *flags).shows("backups", "Read from the target", "Revisions 1 to 2", "Last drill Passed")
+    shown = Web(scratch, *flags).shows("backups", "Read from the target", "Revisions 1 to 2",
+                                       "Last drill Passed")
+    check("not verified" not in shown, shown)
     has(text_of(moat("ctl", "web", *flags, "--out", "-", env=doctor.environment), "backups"), "1 to 2")
     with open(backup.path(backup.manifests()[0]), "r+b") as file:
         file.truncate(100)
@@ -197,7 +200,7 @@ def earlier_timeline(scratch):
         doctor = Doctor(scratch, *flags, *source, PATIENT)
         doctor.finds()
         same([found["drill_earlier_timeline"] for found in doctor.report["backups"]], [True])
-        has(doctor.run()[1], "ago, passed, but it tested an earlier timeline.")
+        has(doctor.run()[1], "ago, passed, but it tested an earlier timeline")
     web = Web(scratch, *flags)
     web.shows("backups", "Passed .* ago It tested an earlier timeline")
     backup("drill", "--key", backup.key, *flags)

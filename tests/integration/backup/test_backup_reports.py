@@ -142,7 +142,7 @@ def findings(scratch):
     (backup,) = doctor.report["backups"]
     check(4 <= backup["age_seconds"] < 120 and backup["drill_passed"] and backup["gaps"] == [], backup)
     line = r"Backup s3://acme/etcd: revisions 1 to 90412, age \d+ s, no gaps. Last drill: 9 h ago, passed"
-    check(re.search(line, doctor.run()[1]), doctor.run()[1])
+    check(re.search(line + r" \(reported by the writer, not verified\)", doctor.run()[1]), doctor.run()[1])
     for changes, wanted, cause in FAULTS:
         send(server, **changes)
         found = doctor.findings()
@@ -203,7 +203,8 @@ def status_page(scratch):
          stopped=True, gaps=[{"first": 1200, "last": 1299}])
     web = Web(scratch, "--endpoints", server.url)
     shown = web.shows("backups", r"s3://acme/etcd Writer on backup-1 \. Age \d+ s Revisions 1 to 90,412",
-                      "Gaps None Last drill Passed 9 hours ago", "is down", "1,200 to 1,299", "Failed 9")
+                      "Gaps None Last drill Passed 9 hours ago Reported by the writer, not verified",
+                      "is down", "1,200 to 1,299", "Failed 9")
     has(text_of(shown), "the last drill failed 9 h ago", "Found 2 errors")
     printed = Doctor(scratch, "--endpoints", server.url, PATIENT).run()[1]
     check("<script" not in shown and "\x1b" not in shown + printed and "\n$(id)" not in printed, printed)
