@@ -25,7 +25,8 @@ static enum rc read_key_file(const char *dir, const char *name, struct buf *blob
 {
     AUTO(secret_buf_fini) struct buf text = {0};
     AUTO(mem_free_at) char *path = *name == '/' ? mem_strdup(name) : mem_printf("%s/%s", dir, name);
-    struct sshconf_files files = {0}; /* it refuses a FIFO or a device, which could block */
+    /* This reader refuses a FIFO or a device, which could block. */
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     struct err why = {0};
     enum rc rc = sshconf_files_read(&files, path, NULL, &text, &why);
     secret_buf_fini(&files.record);

@@ -3,6 +3,8 @@
  * contents or the error message. */
 #include "ssh/config/files.h"
 
+#include "core/base/arena.h"
+#include "core/base/map.h"
 #include "core/base/mem.h"
 #include "core/os/account.h"
 #include "ssh/config/budget.h"
@@ -28,19 +30,78 @@ static void remember(struct sshconf_files *f, enum kind kind, const char *name, 
     ssh_wr_string(&f->record, bytes);
 }
 
-static bool recall(const struct sshconf_files *f, enum kind kind, const char *name, enum rc *rc,
-                   struct slice *bytes)
+/* ---- Finding an entry of the record ---- */
+
+struct sshconf_index {
+    struct map entries; /* of struct indexed, by name */
+    size_t end;         /* the offset of the first entry that is not indexed yet */
+    struct arena arena;
+};
+
+struct indexed {
+    struct map_node node;
+    size_t offset;
+};
+
+struct entry {
+    enum kind kind;
+    struct slice name;
+    enum rc rc;
+    struct slice bytes;
+};
+
+static struct entry read_entry(struct rd *r)
 {
-    for (struct rd r = {.in = buf_slice(&f->record)}; r.in.n > 0 && !r.failed;) {
-        bool same = rd_u8(&r) == kind;
-        same = slice_eq(ssh_rd_string(&r), slice_str(name)) && same;
-        *rc = rd_u8(&r);
-        *bytes = ssh_rd_string(&r);
-        if (same && !r.failed && *rc < RC_COUNT)
+    struct entry e = {rd_u8(r)};
+    e.name = ssh_rd_string(r);
+    e.rc = rd_u8(r);
+    e.bytes = ssh_rd_string(r);
+    return e;
+}
+
+static bool find_indexed(const struct sshconf_files *f, enum kind kind, struct slice name,
+                         struct entry *out)
+{
+    const struct map *entries = &f->index->entries;
+    for (struct map_node *n = map_find(entries, map_hash(entries, name)); n; n = map_find_next(n)) {
+        size_t offset = CONTAINER_OF(n, struct indexed, node)->offset;
+        *out = read_entry(&(struct rd){.in = slice_skip(buf_slice(&f->record), offset)});
+        if (out->kind == kind && slice_eq(out->name, name))
             return true;
     }
     return false;
 }
+
+/* Of two entries for one file, only the first counts. */
+static void extend_index(struct sshconf_files *f)
+{
+    struct sshconf_index *x = f->index = f->index ? f->index : mem_zalloc(sizeof(*x));
+    while (x->end < f->record.n) {
+        struct rd r = {.in = slice_skip(buf_slice(&f->record), x->end)};
+        struct entry e = read_entry(&r);
+        if (r.failed)
+            return;
+        if (e.rc < RC_COUNT && !find_indexed(f, e.kind, e.name, &(struct entry){0})) {
+            struct indexed *added = arena_alloc(&x->arena, sizeof(*added));
+            added->offset = x->end;
+            map_add(&x->entries, &added->node, map_hash(&x->entries, e.name));
+        }
+        x->end = f->record.n - r.in.n;
+    }
+}
+
+static bool recall(struct sshconf_files *f, enum kind kind, const char *name, enum rc *rc,
+                   struct slice *bytes)
+{
+    struct entry e = {0};
+    extend_index(f);
+    bool found = find_indexed(f, kind, slice_str(name), &e);
+    *rc = e.rc;
+    *bytes = e.bytes;
+    return found;
+}
+
+/* ---- Reading from disk ---- */
 
 static enum rc unreadable(const char *path, struct err *err)
 {
@@ -217,31 +278,31 @@ void sshconf_files_paths(struct slice record, struct sshconf_budget *budget, str
 {
     for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;) {
         AUTO(buf_fini) struct buf name = {0};
-        enum kind kind = rd_u8(&r);
-        buf_append_slice(&name, ssh_rd_string(&r));
+        struct entry e = read_entry(&r);
+        buf_append_slice(&name, e.name);
         buf_append_u8(&name, 0);
-        rd_u8(&r);
-        ssh_rd_string(&r);
-        if (kind == GLOB)
+        if (e.kind == GLOB)
             sshconf_budget_glob(budget, (const char *)name.p, out);
-        else if (kind != HOME)
+        else if (e.kind != HOME)
             buf_append_slice(out, buf_slice(&name));
     }
 }
 
 bool sshconf_files_have_pattern(struct slice record)
 {
-    for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;) {
-        if (rd_u8(&r) == GLOB)
+    for (struct rd r = {.in = record}; r.in.n > 0 && !r.failed;)
+        if (read_entry(&r).kind == GLOB)
             return true;
-        ssh_rd_string(&r);
-        rd_u8(&r);
-        ssh_rd_string(&r);
-    }
     return false;
 }
 
 void sshconf_files_fini(struct sshconf_files *f)
 {
     buf_fini(&f->record);
+    if (!f->index)
+        return;
+    map_fini(&f->index->entries);
+    arena_fini(&f->index->arena);
+    free(f->index);
+    f->index = NULL;
 }

@@ -18,9 +18,10 @@
 
 struct sshconf_budget;
 
-struct sshconf_files { /* A zeroed struct reads from disk. */
-    struct buf record;
-    bool replays; /* read files only from the copies in `record`, never from disk */
+struct sshconf_files {           /* A zeroed struct reads from disk. */
+    struct buf record;           /* once a read has used it, it may only grow */
+    struct sshconf_index *index; /* of the entries in `record`; built by the reads */
+    bool replays;                /* read files only from the copies in `record`, never from disk */
     /* CPU time limit, or NULL; once the time is used up, reads fail with RC_LIMIT */
     struct sshconf_budget *budget;
     struct { /* cached result of the last check whether a file's group has other members */

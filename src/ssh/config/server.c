@@ -54,36 +54,51 @@ void sshd_apply(const struct sshd_block *block, bool seen[SSHD_KEYWORDS_MAX], st
     }
 }
 
-static struct sshconf_rules rules_with(const struct sshd *s, const struct sshconf_connection *c,
-                                       const struct sshd_match *supposed, struct arena *arena)
+/* Copy s to `out`, and apply the Match blocks that fit the connection. */
+static void apply_matches(const struct sshd *s, const struct sshconf_connection *c,
+                          bool seen[SSHD_KEYWORDS_MAX], struct arena *arena, struct sshd *out)
 {
-    struct sshd result = {0};
     /* Copy only the fields before `owners`, because other threads modify `owners`. */
-    memcpy(&result, s, offsetof(struct sshd, owners));
-    bool seen[SSHD_KEYWORDS_MAX] = {0};
+    memcpy(out, s, offsetof(struct sshd, owners));
     for (const struct sshd_block *b = s->blocks; b; b = b->next)
-        if (b->match && (b->match == supposed || sshd_match_fit(b->match, c) == SSHD_FITS))
-            sshd_apply(b, seen, arena, &result);
-    return result.server.rules;
+        if (b->match && sshd_match_fit(b->match, c) == SSHD_FITS)
+            sshd_apply(b, seen, arena, out);
 }
 
 void sshconf_server_rules(const struct sshconf_server *s, const struct sshconf_connection *c,
                           struct arena *arena, struct sshconf_rules *out)
 {
-    *out = rules_with(s->whole, c, NULL, arena);
+    struct sshd result = {0};
+    apply_matches(s->whole, c, (bool[SSHD_KEYWORDS_MAX]){0}, arena, &result);
+    *out = result.server.rules;
 }
 
+/* Each variant is the base plus one block, so that the work is linear in the number of blocks. */
 void sshconf_server_variants(const struct sshconf_server *s, const struct sshconf_connection *c,
                              void (*visit)(void *arg, const struct sshconf_rules *rules), void *arg)
 {
-    /* Visit the base settings once (for the first block, which is global), then once more for each
-     * Match block that might apply. */
+    AUTO(arena_fini) struct arena base_arena = {0};
+    struct sshd base = {0};
+    /* The keywords that the current block cannot replace: those that an earlier fitting block sets,
+     * and the lists that any fitting block adds to. */
+    bool taken[SSHD_KEYWORDS_MAX] = {0};
+    apply_matches(s->whole, c, taken, &base_arena, &base);
+    for (size_t i = 0; sshd_keywords[i].name; i++)
+        taken[i] = taken[i] && sshd_keywords[i].type->adds;
+    visit(arg, &base.server.rules);
     for (const struct sshd_block *b = s->whole->blocks; b; b = b->next) {
-        if (b != s->whole->blocks && sshd_match_fit(b->match, c) != SSHD_MAY_FIT)
+        enum sshd_fit fit = b->match ? sshd_match_fit(b->match, c) : SSHD_FITS_NOT;
+        for (const struct sshd_line *l = b->lines; l && fit == SSHD_FITS; l = l->next)
+            taken[l->keyword - sshd_keywords] = true;
+        if (fit != SSHD_MAY_FIT || b->is_rest)
             continue;
         AUTO(arena_fini) struct arena arena = {0};
-        struct sshconf_rules rules = rules_with(s->whole, c, b->match, &arena);
-        visit(arg, &rules);
+        struct sshd variant = base;
+        bool seen[SSHD_KEYWORDS_MAX];
+        memcpy(seen, taken, sizeof(seen));
+        for (const struct sshd_block *part = b; part; part = part->rest)
+            sshd_apply(part, seen, &arena, &variant);
+        visit(arg, &variant.server.rules);
     }
 }
 

@@ -38,6 +38,9 @@ struct sshd_absent_line {
 struct sshd_block {
     struct sshd_block *next;
     const struct sshd_match *match; /* NULL for global settings */
+    /* An Include line splits a Match block. `rest` is the part that follows the included file. */
+    struct sshd_block *rest;
+    bool is_rest;
     struct sshd_line *lines;
     struct sshd_absent_line *absent_lines;
 };

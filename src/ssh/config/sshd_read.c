@@ -193,6 +193,7 @@ static enum rc take_include(struct reader *r, const struct sshconf_setting *sett
 {
     AUTO(buf_fini) struct buf paths = {0};
     const struct sshd_match *outer = r->outer;
+    struct sshd_block *part = r->block;
     enum rc rc = RC_OK;
     if (r->depth == SSHCONF_SERVER_DEPTH_MAX)
         return err_set(why, RC_LIMIT, "Too many recursive configuration includes");
@@ -215,6 +216,10 @@ static enum rc take_include(struct reader *r, const struct sshconf_setting *sett
         if (rc != RC_OK)
             *why = cause;
         begin_block(r, r->outer); /* a Match block ends at the end of its file */
+        while (part->rest)
+            part = part->rest;
+        part->rest = r->block;
+        r->block->is_rest = true;
     }
     r->depth--;
     r->outer = outer;

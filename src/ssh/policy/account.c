@@ -1,6 +1,7 @@
 #include "ssh/policy/account.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "core/os/account.h"
 #include "ssh/config/words.h"
 #include "ssh/policy/keys.h"
@@ -8,6 +9,7 @@
 #include "ssh/proto/wire.h"
 
 #include <errno.h>
+#include <search.h>
 #include <unistd.h>
 
 /* ---- Looking up system accounts ---- */
@@ -123,8 +125,21 @@ struct listing {
     enum permit_files which;
     struct sshconf_files *files;
     struct arena *arena;
-    struct permit_file **list;
+    struct permit_file **end; /* of the list */
+    void *listed;             /* a search tree of struct permit_file, by role and setting */
 };
+
+static int compare_files(const void *x, const void *y)
+{
+    const struct permit_file *a = x;
+    const struct permit_file *b = y;
+    return a->role != b->role ? (int)a->role - (int)b->role : strcmp(a->setting, b->setting);
+}
+
+static void keep(void *file)
+{
+    (void)file; /* the arena owns the file */
+}
 
 const struct permit_file *permit_file_find(const struct permit_file *from, enum permit_role role,
                                            const char *setting)
@@ -154,7 +169,7 @@ static char *expand(const struct permit_account *a, const char *setting)
     return *text == '/' ? mem_strdup(text) : mem_printf("%s/%s", a->home, text);
 }
 
-static void list_file(const struct listing *l, enum permit_role role, const char *setting,
+static void list_file(struct listing *l, enum permit_role role, const char *setting,
                       const char *path)
 {
     AUTO(buf_fini) struct buf text = {0};
@@ -165,15 +180,16 @@ static void list_file(const struct listing *l, enum permit_role role, const char
     f->path = arena_string(l->arena, slice_str(path));
     if (sshconf_files_read(l->files, path, l->owner, &text, &f->failure) == RC_OK)
         f->text = arena_copy(l->arena, buf_slice(&text));
-    struct permit_file **end = l->list;
-    while (*end)
-        end = &(*end)->next;
-    *end = f;
+    *l->end = f;
+    l->end = &f->next;
+    void *added = tsearch(f, &l->listed, compare_files);
+    must(added);
 }
 
-static void list_setting(const struct listing *l, enum permit_role role, const char *setting)
+static void list_setting(struct listing *l, enum permit_role role, const char *setting)
 {
-    if (!setting || permit_file_find(*l->list, role, setting))
+    if (!setting ||
+        tfind(&(struct permit_file){.role = role, .setting = setting}, &l->listed, compare_files))
         return;
     bool own = l->which == PERMIT_FILES_OWN;
     AUTO(mem_free_at) char *path = own ? expand(l->account, setting) : mem_strdup(setting);
@@ -190,7 +206,7 @@ static void list_setting(const struct listing *l, enum permit_role role, const c
 
 static void list_rules(void *arg, const struct sshconf_rules *rules)
 {
-    const struct listing *l = arg;
+    struct listing *l = arg;
     if (l->which == PERMIT_FILES_OWN) {
         for (size_t i = 0; i < rules->authorized_keys_file.n; i++)
             list_setting(l, PERMIT_KEYS, rules->authorized_keys_file.values[i]);
@@ -215,6 +231,8 @@ void permit_account_list(const struct permit_account *a, const struct sshconf_se
     bool strict = which == PERMIT_FILES_OWN && server->strict_modes.value;
     struct listing l = {a, strict ? &owner : NULL, which, files, arena, list};
     struct sshconf_connection c = {a->name, a->groups, a->n_groups};
+    while (*l.end)
+        l.end = &(*l.end)->next;
     sshconf_server_variants(server, &c, list_rules, &l);
     if (which == PERMIT_FILES_ROOT && server->enrolled)
         list_file(&l, PERMIT_KEYS, PERMIT_ENROLLED,
@@ -224,6 +242,7 @@ void permit_account_list(const struct permit_account *a, const struct sshconf_se
      * existing account. */
     if (which == PERMIT_FILES_ROOT && server->has_banner)
         sshconf_server_variants(server, &(struct sshconf_connection){0}, list_banner, &l);
+    tdestroy(l.listed, keep);
 }
 
 void permit_account_read(const struct permit_account *a, const struct sshconf_server *server,

@@ -6,6 +6,9 @@
 #include "ssh/policy/account.h"
 #include "ssh/proto/krl.h"
 
+/* Examining an account evaluates every Match block. After this many, the search gives up. */
+#define LOCKOUT_ACCOUNTS_MAX 256u
+
 struct search;
 /* A test for one kind of configuration mistake that locks users out. Returns true if the settings
  * `r` refuse every login (to s->account, if that is set), and records the cause with blame(). */
@@ -17,6 +20,9 @@ struct search {
     const struct permit_account *account; /* NULL means any account */
     obstacle *blocks;
     bool lifted;
+    bool has_base;
+    struct sshconf_rules base; /* the first variant */
+    unsigned accounts;         /* how many have been examined */
     struct sshconf_at at;
     struct err why;
 };
@@ -30,9 +36,29 @@ static bool blame(struct search *s, struct sshconf_at at, const char *before, co
     return true;
 }
 
+static bool is_same_list(const struct sshconf_strings *a, const struct sshconf_strings *b)
+{
+    return a->values == b->values && a->n == b->n;
+}
+
+/* Return true if the rules differ in no setting that an obstacle for any account tests. */
+static bool has_same_sources(const struct sshconf_rules *a, const struct sshconf_rules *b)
+{
+    return is_same_list(&a->revoked_keys, &b->revoked_keys) &&
+           is_same_list(&a->authorized_keys_file, &b->authorized_keys_file) &&
+           is_same_list(&a->allow_groups, &b->allow_groups) &&
+           is_same_list(&a->allow_users, &b->allow_users) &&
+           a->trusted_user_ca_keys.value == b->trusted_user_ca_keys.value;
+}
+
 static void try_variant(void *arg, const struct sshconf_rules *rules)
 {
     struct search *s = arg;
+    if (!s->has_base)
+        s->base = *rules;
+    else if (!s->account && has_same_sources(rules, &s->base))
+        return; /* do not read the same files and accounts again for each Match block */
+    s->has_base = true;
     s->lifted = s->lifted || !s->blocks(s, rules);
 }
 
@@ -130,8 +156,9 @@ static bool allows_no_account(struct search *s, const struct sshconf_rules *r)
         if (rc == RC_NOT_FOUND)
             blame(s, r->allow_users.at, "AllowUsers names ", name,
                   ", but there is no such account; create it, or correct the name");
-        else if (rc != RC_OK || !(always(s, &a, refuses_root) || always(s, &a, denies_user) ||
-                                  always(s, &a, refuses_groups)))
+        else if (rc != RC_OK || ++s->accounts > LOCKOUT_ACCOUNTS_MAX ||
+                 !(always(s, &a, refuses_root) || always(s, &a, denies_user) ||
+                   always(s, &a, refuses_groups)))
             return false;
     }
     return r->allow_users.n > 0;

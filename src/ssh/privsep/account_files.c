@@ -184,15 +184,17 @@ static struct buf read_files(struct account_files *r, const struct sshconf_serve
     const struct permit_account *account = &r->account;
     struct sshconf_budget budget = budget_of(ACCOUNT_FILES_PATHS_MS);
     AUTO(sshconf_files_fini) struct sshconf_files roots = {0};
-    struct sshconf_files own = {.budget = &budget};
+    AUTO(sshconf_files_fini) struct sshconf_files own = {.budget = &budget};
     if (privileges_borrow(account, NULL) == RC_OK)
         permit_account_read(account, server, PERMIT_FILES_OWN, &own);
     privileges_return();
     permit_account_read(account, server, PERMIT_FILES_ROOT, &roots);
     r->own_bytes = own.record.n;
     r->paths_ns += budget.used_ns;
-    buf_append_slice(&own.record, buf_slice(&roots.record));
-    return own.record;
+    struct buf record = own.record;
+    own.record = (struct buf){0};
+    buf_append_slice(&record, buf_slice(&roots.record));
+    return record;
 }
 
 bool account_files_refresh(struct account_files *r, const char *name,
@@ -259,6 +261,8 @@ enum forwarder_search account_files_find_forwarder(struct account_files *r,
     struct search s = {r, cancel, os_clock_now_ns()};
     struct sshconf_files files = {.record = r->files.read.record, .replays = true};
     struct permit_keys *keys = permit_keys_new(server, &r->account, &files);
+    files.record = (struct buf){0}; /* it was borrowed */
+    sshconf_files_fini(&files);
     struct permit_attempt attempt = {.address = from->address,
                                      .local_address = from->local_address,
                                      .local_port = from->local_port,

@@ -46,7 +46,7 @@ static void add(struct hostkeys *h, const struct pki_key *key, struct slice blob
 
 static enum rc read_file(const char *path, struct buf *text, struct err *err)
 {
-    struct sshconf_files files = {0};
+    AUTO(sshconf_files_fini) struct sshconf_files files = {0};
     enum rc rc = sshconf_files_read(&files, path, NULL, text, err);
     secret_buf_fini(&files.record);
     return rc;

@@ -2,6 +2,7 @@ foreach name : [
   'known_hosts',
   'lines',
   'public_key',
+  'server',
   'wrappers',
 ]
   test(folder / name,
