@@ -138,6 +138,7 @@ static const struct yml_node *parse(struct reader *r, struct slice text)
     AUTO(yml_fini) struct yml_reader yaml;
     const struct yml_node *root = NULL;
     yml_init(&yaml, text);
+    yaml.any_aliases = true; /* see ACCESS_FILE_NODES_MAX */
     if (!yml_check(text, ACCESS_FILE_DEPTH_MAX, &yaml.error) || !yml_read(&yaml, &root))
         fail_syntax(r, text, &yaml.error);
     else if (!root || reader_is_null(root))

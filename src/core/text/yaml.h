@@ -2,11 +2,19 @@
  *
  * This is the only module that uses libyaml; its prefix is yml_ because yaml_ is the library's.
  * An alias is the same node as its anchor, so a tree can contain cycles: a recursive caller must
- * limit its depth. */
+ * limit its depth.
+ *
+ * The limits below keep the work of libyaml and of the callers proportional to the size of the
+ * text. Exceeding one of them is reported as YML_SYNTAX. */
 #ifndef MOAT_CORE_TEXT_YAML_H
 #define MOAT_CORE_TEXT_YAML_H
 
 #include "core/base/arena.h"
+
+#define YML_DEPTH_MAX       100         /* nesting of lists and mappings */
+#define YML_ALIAS_BYTES_MAX (16u << 20) /* what the aliases of a document expand to */
+#define YML_TAGS_MAX        16          /* %TAG directives of a document */
+#define YML_TAG_BYTES_MAX   256         /* the prefix in a %TAG directive */
 
 struct yml_position {
     unsigned line; /* counted from 1, as is the column */
@@ -37,11 +45,14 @@ struct yml_error {
 
 struct yml_reader {
     struct yaml_parser_s *parser;
+    struct slice unread;
+    bool any_aliases;       /* set by a caller that limits the expansion of aliases itself */
     struct arena arena;     /* holds the nodes until yml_fini */
     struct yml_error error; /* set when a function returns false */
 };
 
-void yml_init(struct yml_reader *r, struct slice text); /* borrows text until yml_fini */
+/* The reader borrows the text, and must not move, until yml_fini. */
+void yml_init(struct yml_reader *r, struct slice text);
 void yml_fini(struct yml_reader *r);
 
 /* Read the next document. *root is NULL if there are no more documents. */

@@ -8,9 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NS_PER_S 1000000000
-#define LIFE_MIN 3600                 /* seconds */
-#define LIFE_MAX (100L * 365 * 86400) /* keeps expiry dates before the year 9999 */
+#define NS_PER_S     1000000000
+#define PROFILES_MAX 1000
+#define LIFE_MIN     3600                 /* seconds */
+#define LIFE_MAX     (100L * 365 * 86400) /* keeps expiry dates before the year 9999 */
 
 const char rules_initial[] =
     "# What is issued here. Change it as you like: each command reads it anew.\n"
@@ -172,6 +173,8 @@ static enum rc take_profile(struct reader *r, const char *key, const struct yml_
 {
     struct rules *out = r->out;
     const struct rules_profile *before = NULL;
+    if (out->n == PROFILES_MAX)
+        return fail(r, value, "there are more than %d profiles: remove some", PROFILES_MAX);
     if (rules_find(out, key, &before, NULL) == RC_OK)
         return fail(r, value, "the profile %s is defined twice", key);
     out->v = mem_realloc(out->v, (out->n + 1) * sizeof(*out->v));

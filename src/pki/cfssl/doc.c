@@ -129,6 +129,7 @@ enum rc doc_parse(struct cfssl *c, enum cfssl_code code, const char *before, str
     /* Reserve the maximum size now, because growing the buffer would leave copies of secrets in
      * freed memory. */
     buf_reserve(&r.scratch, t->bytes.n);
+    t->warnings = arena_zalloc(&t->arena, sizeof(*t->warnings));
     t->root = read_node(&r, 0);
     json_peek(&r.lex);
     if (r.lex.at < r.lex.all.n)
@@ -181,6 +182,10 @@ void doc_help(struct cfssl *c, const struct doc *t, const struct node *n, const 
 void doc_warn(const struct cfssl *c, const struct doc *t, const struct node *n, const char *fmt,
               ...)
 {
+    if (++*t->warnings == DOC_WARNINGS_MAX + 1)
+        cfssl_log(c, CFSSL_WARNING, "%s: further warnings are omitted", shown(t));
+    if (*t->warnings > DOC_WARNINGS_MAX)
+        return;
     va_list args;
     va_start(args, fmt);
     AUTO(mem_free_at) char *text = format_with_position(t, n, fmt, args);

@@ -9,7 +9,8 @@
 #include "core/base/buf.h"
 #include "pki/cfssl/inner.h"
 
-#define DOC_DEPTH_MAX 32 /* maximum nesting depth */
+#define DOC_DEPTH_MAX    32  /* maximum nesting depth */
+#define DOC_WARNINGS_MAX 100 /* finding the position of a warning scans the file */
 
 enum node_kind { NODE_NULL, NODE_BOOL, NODE_NUMBER, NODE_STRING, NODE_ARRAY, NODE_OBJECT };
 
@@ -29,6 +30,7 @@ struct doc {
     struct buf bytes;
     struct arena arena;
     struct node *root;
+    size_t *warnings; /* their number; a pointer, because readers have a const doc */
 };
 
 /* Read and parse a file of UTF-8 JSON, whose top-level value may have any type. Failures are

@@ -1,6 +1,8 @@
 /* Documents become trees with positions, and each kind of error is reported with its position. */
 #include "core/text/yaml.h"
 
+#include "core/base/buf.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -81,6 +83,63 @@ static void test_the_check_reports_the_first_error(void **state)
     assert_true(e.kind == YML_ENCODING && e.offset == 3);
 }
 
+/* Read `before`, n copies of `middle` with # replaced by a number, and `after`. Return the problem,
+ * or "". *unread is how much of the text the parser has not seen. */
+static const char *problem_of(const char *before, const char *middle, size_t n, const char *after,
+                              size_t *unread)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    AUTO(yml_fini) struct yml_reader r;
+    const struct yml_node *root = NULL;
+    buf_append_str(&text, before);
+    for (size_t i = 0; i < n; i++)
+        for (const char *c = middle; *c; c++)
+            if (*c == '#')
+                buf_printf(&text, "%zu", i);
+            else
+                buf_append_u8(&text, (uint8_t)*c);
+    buf_append_str(&text, after);
+    yml_init(&r, buf_slice(&text));
+    const char *problem = yml_read(&r, &root) ? "" : r.error.problem;
+    *unread = r.unread.n;
+    return problem;
+}
+
+static void test_deep_nesting_is_refused_before_the_rest_is_read(void **state)
+{
+    (void)state;
+    size_t unread;
+    assert_string_equal(problem_of("", "- ", YML_DEPTH_MAX, "a", &unread), "");
+    assert_non_null(strstr(problem_of("", "- ", YML_DEPTH_MAX + 1, "a", &unread), "too deeply"));
+    assert_non_null(strstr(problem_of("", "[", 100000, "", &unread), "too deeply"));
+    assert_true(unread > 50000);
+}
+
+static void test_excessive_tag_directives_are_refused_before_the_rest_is_read(void **state)
+{
+    (void)state;
+    size_t unread;
+    const char *tag = "%TAG !t#! x\n";
+    assert_string_equal(problem_of("", tag, YML_TAGS_MAX, "--- !t1!y a", &unread), "");
+    assert_non_null(strstr(problem_of("", tag, YML_TAGS_MAX + 1, "--- a", &unread), "%TAG"));
+    assert_non_null(strstr(problem_of("", tag, 10000, "--- a", &unread), "%TAG"));
+    assert_true(unread > 100000);
+    assert_non_null(
+        strstr(problem_of("%TAG !t! ", "x", YML_TAG_BYTES_MAX + 1, "\n--- a", &unread), "%TAG"));
+}
+
+static void test_the_expansion_of_aliases_is_limited(void **state)
+{
+    (void)state;
+    size_t unread;
+    const char *thousand = "- &a [xxxxxxxx, xxxxxxxx, xxxxxxxx, xxxxxxxx, xxxxxxxx, xxxxxxxx]\n"
+                           "- &b [*a, *a, *a, *a, *a, *a, *a, *a, *a]\n"
+                           "- &c [*b, *b]\n";
+    assert_string_equal(problem_of(thousand, "- *c\n", 16000, "", &unread), "");
+    assert_non_null(strstr(problem_of(thousand, "- *c\n", 17000, "", &unread), "aliases"));
+    assert_non_null(strstr(problem_of("&all\n", "- *all\n", 17000, "", &unread), "aliases"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +148,9 @@ int main(void)
         cmocka_unit_test(test_an_anchor_is_defined_once_and_for_one_document),
         cmocka_unit_test(test_documents_are_read_one_at_a_time),
         cmocka_unit_test(test_the_check_reports_the_first_error),
+        cmocka_unit_test(test_deep_nesting_is_refused_before_the_rest_is_read),
+        cmocka_unit_test(test_excessive_tag_directives_are_refused_before_the_rest_is_read),
+        cmocka_unit_test(test_the_expansion_of_aliases_is_limited),
     };
     return cmocka_run_group_tests_name("yaml", tests, NULL, NULL);
 }

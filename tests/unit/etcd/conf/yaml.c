@@ -278,10 +278,10 @@ static void test_merges_end(void **state)
     (void)state;
     refused("&a\n<<: *a\n", RC_LIMIT, "conf-test.yml:1: nested too deeply");
     buf_append_str(&text, "a0: &a0 {name: x}\n");
-    for (int i = 1; i < 8; i++)
+    for (int i = 1; i < 7; i++)
         buf_printf(&text, "a%d: &a%d\n  <<: [*a%d, *a%d, *a%d, *a%d, *a%d, *a%d, *a%d, *a%d]\n", i,
                    i, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1, i - 1);
-    buf_append_str(&text, "<<: *a7\n");
+    buf_append_str(&text, "<<: *a6\n");
     buf_append_u8(&text, '\0');
     refused((char *)text.p, RC_LIMIT,
             "conf-test.yml: the configuration file has more than 10000 keys");
