@@ -146,6 +146,7 @@ rotation()
     soon port_works
     on a moat ctl put key value
     not on b cmp /srv/client/servers.pem /root/servers.pem
+    not on b journalctl -u moat-listen@root --grep notify_failed
     nothing_forbidden a
     nothing_forbidden b
 }

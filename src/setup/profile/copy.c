@@ -9,6 +9,7 @@
 #include "setup/profile/inner.h"
 
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define STORED_CERT_FILE "stored-cert.pem" /* in a copy: the original's certificate */
@@ -31,11 +32,20 @@ static const struct {
 
 enum { CERT = PROFILE_COPY_FILES - 2, SETTINGS }; /* positions in `files` */
 
+/* profile_read_file would check the rights of the real user, but a copy is read as another one. */
+static bool read_file(const char *dir, const char *name, struct buf *out)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+           atomic_file_read(path, out, NULL) == RC_OK;
+}
+
 void profile_files_read(struct profile_files *f, const char *dir)
 {
     f->hash = FNV_SEED;
     for (size_t i = 0; i < PROFILE_COPY_FILES; i++) {
-        f->exists[i] = profile_read_file(dir, files[i].name, &f->text[i], NULL) == RC_OK;
+        f->exists[i] = read_file(dir, files[i].name, &f->text[i]);
         f->hash = fnv_hash(fnv_add(f->hash, f->exists[i]), buf_slice(&f->text[i]));
     }
 }
@@ -57,7 +67,7 @@ static enum rc update_file(const char *dir, const char *name, struct slice text,
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
     AUTO(secret_buf_fini) struct buf old = {0};
-    if (profile_read_file(dir, name, &old, NULL) == RC_OK && slice_eq(buf_slice(&old), text))
+    if (read_file(dir, name, &old) && slice_eq(buf_slice(&old), text))
         return RC_OK;
     return atomic_file_write(path, text, ATOMIC_FILE_SECRET, err);
 }
@@ -136,8 +146,7 @@ enum rc profile_copy_await(const char *dir, struct slice cert, struct err *err)
 {
     for (int i = 0; i < AWAIT_POLLS; i++) {
         AUTO(buf_fini) struct buf stored = {0};
-        if (profile_read_file(dir, STORED_CERT_FILE, &stored, NULL) == RC_NOT_FOUND ||
-            slice_eq(buf_slice(&stored), cert))
+        if (!read_file(dir, STORED_CERT_FILE, &stored) || slice_eq(buf_slice(&stored), cert))
             return RC_OK;
         (void)poll(NULL, 0, AWAIT_POLL_MS);
     }

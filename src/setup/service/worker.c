@@ -59,6 +59,7 @@ struct worker {
     struct mirror mirrors[RENEW_DIRS_MAX];
     size_t mirrors_n;
     int notify;
+    bool is_ready;
     bool has_answered;
     bool failed;
 };
@@ -105,7 +106,10 @@ static enum rc accept_changes(const struct mirror *m, const struct profile_files
     struct profile_settings members;
     if (!profile_files_settings(own, &arena, &s) ||
         !profile_files_settings(changed, &arena, &members))
-        return RC_OK; /* a renewal does not run in a damaged directory */
+        return err_set(err, RC_CORRUPT,
+                       "cannot update %s: its " PROFILE_SETTINGS_FILE " or the worker's copy is "
+                       "damaged. To see the cause, run `moat join --renew` as root",
+                       m->dir);
     if (account_owning(arena_printf(&arena, "%s/.", m->dir)).uid != 0)
         return err_set(err, RC_PERMISSION,
                        "cannot update %s, which belongs to another account; renew it as its owner",
@@ -325,17 +329,16 @@ static int work(const struct worker *w)
 static void pass_readiness(struct worker *w)
 {
     char byte;
-    if (w->notify < 0 || recv(w->notify, &byte, 1, 0) < 0)
+    if (recv(w->notify, &byte, 1, 0) < 0 || w->is_ready)
         return;
     (void)!notify_send(NOTIFY_READY);
-    close(w->notify);
-    w->notify = -1;
+    w->is_ready = true;
 }
 
 static int supervise(struct worker *w, struct supervisor *v)
 {
     uint64_t due_ns = blocking_deadline(SYNC_MS);
-    while (separate_supervise(v, w->notify >= 0 ? POLL_MS : SYNC_MS)) {
+    while (separate_supervise(v, w->is_ready ? SYNC_MS : POLL_MS)) {
         pass_readiness(w);
         if (blocking_now_ns() < due_ns)
             continue;

@@ -233,6 +233,9 @@ def roots_hub(scratch):
     same({name: r.get("reach") for name, r in records().items()},
          {"app": [current], "app-2": [current], "app-3": [former], "app-4": ["remote.test:2379"],
           "plain": [current, former]})
+    edit("app", reach=[former])
+    lab.sh("moat join --renew --unprivileged")
+    same(records()["app"]["reach"], [current])
 
 
 @test("a client enrols through a proxy and changes the hub's address, and sshd's port is refused", tier="ci")

@@ -7,7 +7,7 @@ from hosts import Site
 from invited import form, tokens_of
 
 DIRECTORY = "/home/root/.config/moat"
-RENEW = "moat join --renew --unprivileged"
+RENEW = "setpriv --bounding-set -all,+setuid,+setgid moat join --renew --unprivileged"  # as in the unit
 REPORT = "/var/lib/probe/report"
 STALE = "https://10.0.0.77:2379"
 # ssh_config's "Match exec" runs this script as a child of the process that connects.
