@@ -422,6 +422,10 @@ _sshd-unprepared_, _sshd-host-key-changed_ (error)
 	the cluster publishes. These checks need root, and apply to clusters from *moat init --ssh*. To repair a member, run
 	*moat join --ssh* on it.
 
+_sshd-outdated_ (warning)
+	An earlier release of moat prepared sshd, which therefore accepts the logins of revoked machines. Run
+	*moat join --ssh* on the member.
+
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	*moat hub check* or *moat doctor ssh* finds a problem in the files of a hub or a tunnel.
 

@@ -110,7 +110,7 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 
 *--cancel* _ID_
 	Cancel an invitation, given by its ID or its token. *--cancel* removes a member or client that is still joining with
-	the cancelled token. A cancelled token grants no access, even if the command could not reach the cluster.
+	the cancelled token. A cancelled token cannot enrol a machine, even if the command could not reach the cluster.
 
 *--valid* _TIME_
 	How long the token can be used, up to 30d (default: 1h).

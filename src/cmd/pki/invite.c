@@ -416,10 +416,12 @@ static enum rc cancel(struct invite *v)
         JSON_WRITE(&out, JSON_PROTO, "id", STR(id), "cancelled", BOOL(true), "published",
                    BOOL(published));
     else
-        buf_printf(&out, "The invitation %s is cancelled, and its token grants nothing.%s", id,
-                   published ? ""
-                             : " The cluster was not reached: the next attendant that reaches it "
-                               "deletes the token's user and revokes its certificate.");
+        buf_printf(&out, "The invitation %s is cancelled, and its token %s", id,
+                   published ? "grants nothing."
+                             : "can no longer enrol a machine. The cluster was not reached, so the "
+                               "token can still connect to the members. The next attendant that "
+                               "reaches the cluster deletes the token's user and revokes its "
+                               "certificate.");
     buf_append_u8(&out, '\n');
     cli_print(&out, stdout);
     fflush(stdout);

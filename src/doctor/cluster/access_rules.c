@@ -95,6 +95,17 @@ static bool examine_lockout(const struct exam *e, const struct survey_server *s)
     return true;
 }
 
+/* A member's sshd refuses a revoked certificate before TLS can. */
+static bool examine_revoked_login(const struct exam *e, const struct survey_server *s)
+{
+    static const struct diag_rule rule = {"link-refused",
+                                          .rule = "a client certificate must not be revoked"};
+    if (s->reach != SURVEY_UNREACHABLE || !strstr(s->cause, "refuses the login: revoked"))
+        return false;
+    rule_report_add(e->report, &rule, s->url, s->cause, say_invite_again(e));
+    return true;
+}
+
 /* Returns true if TLS explains why the server did not answer. */
 static bool examine_tls(const struct exam *e, const struct survey_server *s, X509_STORE **system)
 {
@@ -383,7 +394,8 @@ void examine_access(struct exam *e)
     e->split = !rule_apply(split_rules, ARRAY_LEN(split_rules), e->about, &(struct subject){.e = e},
                            "the endpoints", e->report);
     for (size_t i = 0; i < r->servers_n; i++)
-        refuses[i] = examine_lockout(e, &r->servers[i]) || examine_tls(e, &r->servers[i], &system);
+        refuses[i] = examine_revoked_login(e, &r->servers[i]) ||
+                     examine_lockout(e, &r->servers[i]) || examine_tls(e, &r->servers[i], &system);
     if (system)
         pem_file_system_cas_free(system);
     examine_removal(e);

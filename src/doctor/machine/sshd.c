@@ -17,6 +17,8 @@ static const struct diag_rule unprepared = {
     "sshd-unprepared", .rule = "sshd must forward connections to the member, and to nothing else"};
 static const struct diag_rule key_changed = {
     "sshd-host-key-changed", .rule = "members and clients accept only the published host key"};
+static const struct diag_rule outdated = {
+    "sshd-outdated", .rule = "sshd should refuse a revoked certificate", .warning = true};
 
 void sshd_examine(struct scan *s, const struct program *p, const struct conf *conf)
 {
@@ -54,6 +56,11 @@ void sshd_examine(struct scan *s, const struct program *p, const struct conf *co
     }
     if (rc != RC_OK)
         rule_report_add(s->report, rc == RC_FOREIGN ? &key_changed : &unprepared, "sshd", why.text,
+                        strcmp(conf->pki, PLACES_SYSTEM_PKI) == 0 ? "moat join --ssh" : with_dir);
+    else if (setup.outdated)
+        rule_report_add(s->report, &outdated, "sshd",
+                        "an earlier release of moat prepared sshd, so a revoked machine can still "
+                        "log in to " ROUTE_ACCOUNT ", and only TLS refuses it",
                         strcmp(conf->pki, PLACES_SYSTEM_PKI) == 0 ? "moat join --ssh" : with_dir);
     rule_report_checked(s->report, SUBJECT);
 }

@@ -260,10 +260,13 @@ static void merge_copy(struct revocation_feed *f)
     struct published *stored = f->set;
     if (atomic_file_read(f->copy, &text, NULL) == RC_OK)
         (void)!published_merge(&f->set, buf_slice(&text), &f->config->opt.tls, NULL);
-    if (f->set == stored)
-        return;
-    published_free(stored);
-    submit(f, save, on_saved);
+    if (f->set != stored)
+        published_free(stored);
+    /* Also replace a missing or damaged copy, because a member's sshd reads it. */
+    AUTO(buf_fini) struct buf current = {0};
+    published_write(f->set, &current);
+    if (f->set != stored || (f->set && !slice_eq(buf_slice(&text), buf_slice(&current))))
+        submit(f, save, on_saved);
 }
 
 static void open_feed(struct revocations *r, struct revocation_feed *f, struct tls_config *config,

@@ -19,7 +19,7 @@
 
 #define DIAL_MS      1000u /* before the next endpoint is tried */
 #define LOCAL_URL    "https://127.0.0.1:2379"
-#define REVOKED      "tls: revoked certificate"
+#define REVOKED      ": revoked certificate" /* from a TLS alert, or from sshd */
 #define LOCK_WAIT_MS 60000u
 #define LOCK_POLL_MS 10u
 #define HISTORY_MAX  64u /* sentences that an invitation keeps */

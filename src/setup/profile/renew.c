@@ -110,7 +110,7 @@ static enum rc explain_own_cert(const struct profile *p, const char *failure, st
 {
     AUTO(buf_fini) struct buf pem = {0};
     struct pki_life life = {0};
-    if (strstr(failure, "remote error: tls: revoked certificate"))
+    if (strstr(failure, ": revoked certificate")) /* from a TLS alert, or from sshd */
         return enrol_again(p, "has been revoked", err);
     enum rc rc = read_cert(p, &pem, &life, err);
     return rc == RC_OK ? check_dates(p, &life, err) : rc;

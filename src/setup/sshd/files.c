@@ -6,6 +6,7 @@
 #include "setup/command/account.h"
 #include "setup/sshd/inner.h"
 #include "ssh/proto/key.h"
+#include "ssh/proto/revoked.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +23,7 @@
 #define DROP_IN_TEXT                                                                               \
     HEADER                                                                                         \
     "Match User " ROUTE_ACCOUNT "\n"                                                               \
-    "    AuthorizedKeysCommand /bin/sh " KEYS_SCRIPT "\n"                                          \
+    "    AuthorizedKeysCommand /bin/sh " KEYS_SCRIPT "%s\n"                                        \
     "    AuthorizedKeysCommandUser %s\n"                                                           \
     "    AuthorizedKeysFile none\n"                                                                \
     "    TrustedUserCAKeys /dev/null\n"                                                            \
@@ -50,6 +51,7 @@
     "# locks its file, which the server does while the port requires mutual TLS.\n"                \
     "PATH=/usr/bin:/bin\n"                                                                         \
     "cd %s && [ -O . ] || exit\n"                                                                  \
+    "%s"                                                                                           \
     "permit() {\n"                                                                                 \
     "    flock -sn -E 99 0 <\"$1\"\n"                                                              \
     "    [ $? = 99 ] && printf ',permitopen=\"127.0.0.1:%%s\"' \"$2\"\n"                           \
@@ -64,6 +66,39 @@
     "if [ -r " ROUTE_CA_FILE " ]; then\n"                                                          \
     "    while read -r key || [ -n \"$key\" ]; do trust \"$key\"; done <" ROUTE_CA_FILE "\n"       \
     "fi\n"
+
+/* The part of the script that searches the member's X.509 revocation lists. sshd's RevokedKeys is
+ * not used, because it refuses every key if its file is missing or damaged.
+ *
+ * The argument is the offered key in base64: a certificate, or a query (ssh/proto/revoked.h). In a
+ * certificate, the nonce follows the type's ".com" and a length, and a P-256 point follows the
+ * first 96 bytes. `key` is the hash of core/crypto/key_serial.h. The lengths are checked because a
+ * missing program would otherwise leave a pattern that matches every entry. */
+static const char revocation_check[] =
+    "# A revoked certificate gets no keys. A list that cannot be read revokes nothing.\n"
+    "export LC_ALL=C\n"
+    "hex() { od -An -v -tx1 | tr -d ' \\n'; }\n"
+    "offered=$(printf %s \"$1\" | base64 -d 2>/dev/null | head -c 64 | hex)\n"
+    "query=${offered#0000000b7373682d6564323535313900000020" SSH_REVOKED_TAG_HEX "}\n"
+    "if [ \"$query\" != \"$offered\" ]; then\n"
+    "    key=$(printf %.24s \"$query\")\n"
+    "    nonce=${query#\"$key\"}\n"
+    "else\n"
+    "    query=\n"
+    "    key=$({\n"
+    "        printf '\\060\\131\\060\\023\\006\\007\\052\\206\\110\\316\\075\\002\\001'\n"
+    "        printf '\\006\\010\\052\\206\\110\\316\\075\\003\\001\\007\\003\\102\\000'\n"
+    "        printf %s \"$1\" | base64 -d 2>/dev/null | tail -c +97 | head -c 65\n"
+    "    } | sha256sum | head -c 24)\n"
+    "    nonce=$(printf %.24s \"${offered#*2e636f6d00000020}\")\n"
+    "fi\n"
+    "if [ ${#key} = 24 ] && [ ${#nonce} = 24 ] &&\n"
+    "    grep -ahsxE -D skip '([A-Za-z0-9+/=]{4})+' published-*-crl.pem crl.pem members-crl.pem |\n"
+    "    tr = A | base64 -d | hex |\n"
+    "    grep -qiF -e " SSH_REVOKED_KEY_HEX "$key -e " SSH_REVOKED_SERIAL_HEX "$nonce; then\n"
+    "    [ -z \"$query\" ] || echo \"restrict ssh-ed25519 $1\"\n"
+    "    exit 0\n"
+    "fi\n";
 
 static enum rc fail(struct sshd_job *j, const char *verb, const char *path)
 {
@@ -109,13 +144,14 @@ const char *sshd_file_member(struct sshd_job *j, const char *path)
 
 enum rc sshd_drop_in_make(struct sshd_job *j)
 {
+    const char *argument = j->ignores_revocations ? "" : " %k";
     AUTO(os_account_fini) struct os_account owner = {0};
     if (strchr(j->pki, '\n'))
         return err_set(&j->s.err, RC_INVALID, "the path %s contains a line break", j->pki);
     enum rc rc = os_account_find_uid(j->opt->uid, &owner, &j->s.err);
     if (rc == RC_OK)
-        j->drop_in = setup_text(&j->s, DROP_IN_TEXT, j->pki, owner.name, j->opt->client_port,
-                                j->opt->peer_port);
+        j->drop_in = setup_text(&j->s, DROP_IN_TEXT, j->pki, argument, owner.name,
+                                j->opt->client_port, j->opt->peer_port);
     return rc;
 }
 
@@ -124,8 +160,9 @@ const char *sshd_script_text(struct sshd_job *j, const struct pki_key *trial_ca)
     AUTO(buf_fini) struct buf text = {0};
     AUTO(buf_fini) struct buf blob = {0};
     const struct sshd_setup *opt = j->opt;
-    buf_printf(&text, SCRIPT_TEXT, j->pki, setup_word(&j->s, j->pki), opt->client_port,
-               opt->client_port, opt->peer_port, opt->peer_port);
+    buf_printf(&text, SCRIPT_TEXT, j->pki, setup_word(&j->s, j->pki),
+               j->ignores_revocations ? "" : revocation_check, opt->client_port, opt->client_port,
+               opt->peer_port, opt->peer_port);
     if (trial_ca) {
         ssh_key_write(trial_ca, &blob);
         buf_append_str(&text, "trust '");

@@ -39,6 +39,7 @@ struct sshd_job {
     const char *drop_in; /* the text that DROP_IN should have */
     const char *before;  /* the account's settings before the change */
     bool reloaded;
+    bool ignores_revocations; /* the texts are those of releases that check no revocation list */
 };
 
 /* ---- listener.c ---- */

@@ -188,6 +188,8 @@ static enum rc verify(struct sshd_job *j)
     AUTO(os_account_fini) struct os_account account = {0};
     AUTO(buf_fini) struct buf key = {0};
     struct err *err = &j->s.err;
+    const char *drop_in = sshd_file_read(j, DROP_IN);
+    j->opt->outdated = j->ignores_revocations = drop_in && !strstr(drop_in, KEYS_SCRIPT " %k\n");
     if (sshd_drop_in_make(j) != RC_OK || verify_file(j, DROP_IN, j->drop_in) != RC_OK ||
         verify_file(j, KEYS_SCRIPT, sshd_script_text(j, NULL)) != RC_OK ||
         verify_file(j, sshd_lock_path(j, j->opt->client_port), NULL) != RC_OK ||

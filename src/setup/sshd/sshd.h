@@ -23,6 +23,7 @@ struct sshd_setup {
     /* The results. sshd_prepare also sets ssh_port. */
     const char *host_key; /* "TYPE BASE64", as the running sshd presents it; Ed25519 if possible */
     bool changed;
+    bool outdated; /* from sshd_verify: an earlier release wrote the files, which still work */
 };
 
 /* Find the reasons for a refusal, without changing any file. The directory need not exist yet.

@@ -2,6 +2,7 @@
  * failed login means, and when a session has to be replaced. */
 #include "ssh/client/bastion_inner.h"
 #include "ssh/client/pause.h"
+#include "ssh/proto/revoked.h"
 
 static uint64_t now_ns(const struct bastion_host *h)
 {
@@ -49,6 +50,8 @@ struct err bastion_listed_explain(const struct bastion_host *h, enum rc rc, cons
                 "ssh: sshd on %s " LINK_CLOSED_ON_LOGIN
                 ", for example because of a PAM rule. Run `moat doctor` there",
                 h->name);
+    else if (rc == RC_PERMISSION && strstr(why, SSH_REVOKED_TEXT))
+        err_set(&err, rc, "ssh: %s refuses the login" SSH_REVOKED_TEXT, h->name);
     else if (rc == RC_PERMISSION)
         err_set(&err, rc,
                 "ssh: %s " BASTION_CERT_REFUSED

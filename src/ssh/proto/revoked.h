@@ -10,6 +10,7 @@
 #define MOAT_SSH_PROTO_REVOKED_H
 
 #include "core/base/buf.h"
+#include "core/crypto/key_serial.h"
 
 #define SSH_REVOKED_ACCOUNT "moat-forward" /* the only account that answers the query */
 #define SSH_REVOKED_TAG     "revoked?"
@@ -17,6 +18,8 @@
 /* Ends the reason of a refused login, as it ends the text of the TLS alert for a revocation. */
 #define SSH_REVOKED_TEXT ": revoked certificate"
 
+/* A revocation list names a key by a serial number with this prefix. */
+#define SSH_REVOKED_KEY_HEX KEY_SERIAL_PREFIX_HEX
 /* A revocation list names one SSH certificate by a serial number that consists of "ssh:" and the
  * beginning of the certificate's nonce. */
 #define SSH_REVOKED_SERIAL_HEX "7373683A"
