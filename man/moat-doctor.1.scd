@@ -426,6 +426,11 @@ _sshd-outdated_ (warning)
 	An earlier release of moat prepared sshd, which therefore accepts the logins of revoked machines. Run
 	*moat join --ssh* on the member.
 
+_sshd-refuses-members_ (error)
+	A member cannot log in to its own sshd, so other machines cannot open new connections to that member. As root on the
+	member, *moat doctor* tries this login itself, unless one has failed in the last 210 seconds. Elsewhere, it reports
+	the result of the server's last check, if it can still reach that server.
+
 _ssh-unusable_, _ssh-misleading_ (error or warning)
 	*moat hub check* or *moat doctor ssh* finds a problem in the files of a hub or a tunnel.
 

@@ -119,6 +119,10 @@ between the hosts. *moat-ctl*(1) describes the URL. In a systemd unit file, writ
 - A failed login is logged as *ssh.notice*, at most once a minute for each host and cause. If you correct an SSH key,
   known\_hosts or ssh\_config, the change takes effect without a restart.
 
+In a cluster from *moat init --ssh*, the server regularly logs in to its own sshd, as the other members do. It logs
+*sshd.check_failed* if that login fails, and *sshd.check_passed* when it works again. SIGHUP starts this check at once,
+unless a login has failed recently. See docs/reference/alerts.md.
+
 # SIGNALS
 
 SIGTERM, SIGINT and SIGQUIT stop the server after pending writes finish. SIGHUP reopens the log files and reloads

@@ -64,6 +64,14 @@ groups:
         for: 15m
         annotations: {summary: "The revocation list {{ $labels.file }} on {{ $labels.instance }} expires within a week. Check that the service moat-ca is running on the CA's machine."}
 
+  # See "A member's sshd" in reference/alerts.md.
+  - name: moat-sshd
+    rules:
+      - alert: MoatSshdRefusesMembers
+        expr: moat_sshd_state{state!="ok"} == 1
+        for: 2m
+        annotations: {summary: "{{ $labels.instance }} cannot log in to its own sshd ({{ $labels.state }}), so members and clients cannot connect to it after their next restart. Run moat doctor as root on that machine."}
+
   # See "Damaged disks" in reference/operations.md.
   - name: moat-storage
     rules:

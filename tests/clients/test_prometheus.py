@@ -110,7 +110,9 @@ def alerts(scratch):
         pages += fetch(f"http://localhost:{port}/metrics")
     # Only a cluster from `moat init` has an attendant; tests/integration/setup checks that series.
     # A link needs two running members; test_doctor_faults.py checks that series.
-    same(asked - set(re.findall(r"(?m)^(\w+)", pages)), {"moat_ca_attended", "moat_link_state"})
+    # Only a member over SSH checks its sshd; test_ssh_own_login.py checks that series.
+    same(asked - set(re.findall(r"(?m)^(\w+)", pages)),
+         {"moat_ca_attended", "moat_link_state", "moat_sshd_state"})
 
 
 def expiring(kind, days):
@@ -166,6 +168,8 @@ SITUATIONS = [
     (expiring("ca", 89), ["MoatCAExpires"]),
     ({"moat_ca_attended": "1+0x20 0+0x10"}, []),
     ({"moat_ca_attended": "1+0x10 0+0x20"}, ["MoatCAUnattended"]),
+    ({'moat_sshd_state{state="ok"}': "1+0x30"}, []),
+    ({'moat_sshd_state{state="denied"}': "1+0x30"}, ["MoatSshdRefusesMembers"]),
     (expiring("crl", 8), []),
     (expiring("crl", -1), ["MoatRevocationListExpires"]),
     ({"moat_database_damaged": "0+0x30", "moat_database_set_aside_bytes": "0+0x30"}, []),

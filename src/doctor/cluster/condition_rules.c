@@ -1,7 +1,9 @@
-/* Rules about the disks and links that the members measure. The cluster hides one such fault from
- * its clients, so these findings may be the only sign of it. */
+/* Rules about the disks, sshd and links that the members measure. The cluster hides one such fault
+ * from its clients, so these findings may be the only sign of it. */
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
+#include "doctor/cluster/metric.h"
+#include "server/sshd/check.h"
 
 #include <inttypes.h>
 
@@ -70,12 +72,48 @@ static const struct diag_rule disk_rules[] = {
      MEASURED, .warning = true},
 };
 
-void examine_disks(const struct exam *e)
+/* ---- sshd ---- */
+
+/* The examination of this machine is more recent than the server's last check, and more exact. */
+static bool has_examined_sshd(const struct exam *e, const struct survey_member *m)
+{
+    bool examined =
+        exam_has_finding(e, "sshd-unprepared") || exam_has_finding(e, "sshd-host-key-changed");
+    for (const struct rule_scope *s = e->report->scope; s < e->report->scope + e->report->scope_n;
+         s++)
+        examined |= !s->why_not && strcmp(s->what, MACHINE_SSHD_LOGIN) == 0;
+    return examined && exam_local_server(e, m);
+}
+
+static bool fails_own_login(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    if (!s->member->answered || has_examined_sshd(s->e, s->member))
+        return false;
+    const enum own_sshd_state state =
+        own_sshd_state_find(metric_find_label(s->server->metrics, OWN_SSHD_METRIC, "state"));
+    if (state <= OWN_SSHD_OK)
+        return false;
+    WORD(w->got, "%s", own_sshd_state_text(state));
+    w->fix = mem_strdup(say_on_host(s->e, s->member, "moat doctor"));
+    return true;
+}
+
+static const struct diag_rule sshd_rule = {"sshd-refuses-members",
+                                           fails_own_login,
+                                           "the member cannot log in to its own sshd: {got}",
+                                           MACHINE_SSHD_RULE,
+                                           "{fix}  # run as root, it prints the repair",
+                                           MEASURED};
+
+void examine_machines(const struct exam *e)
 {
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
-        (void)rule_apply(disk_rules, ARRAY_LEN(disk_rules), e->about,
-                         &(struct subject){e, m, m->server}, say_place(e, m), e->report);
+        const struct subject s = {e, m, m->server};
+        (void)rule_apply(disk_rules, ARRAY_LEN(disk_rules), e->about, &s, say_place(e, m),
+                         e->report);
+        (void)rule_apply(&sshd_rule, 1, e->about, &s, say_place(e, m), e->report);
     }
 }
 

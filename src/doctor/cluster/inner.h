@@ -67,7 +67,7 @@ const struct pb_level_member *switch_last_etcd(const struct pb_level_response *l
 /* ---- condition_rules.c ---- */
 
 const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m);
-void examine_disks(const struct exam *e);
+void examine_machines(const struct exam *e); /* each member's disk and sshd */
 /* failed says for each member whether its own fault explains the state of its links. */
 void examine_links(const struct exam *e, const bool *failed);
 void exam_record_conditions(const struct exam *e);

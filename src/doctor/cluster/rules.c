@@ -181,7 +181,7 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
     examine_access(&e);
     examine_damage(&e);
     examine_switch(&e);
-    examine_disks(&e);
+    examine_machines(&e);
     examine_availability(&e);
     examine_endpoints(&e);
     examine_learners(&e);

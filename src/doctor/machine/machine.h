@@ -3,13 +3,17 @@
  * The sources are, in order: an explicit configuration file; otherwise the running moat and etcd
  * servers in the caller's network namespace, and the configurations in the usual places that no
  * running server uses. SSH files, hubs, tunnels, proxies, the client directory and the CA directory
- * follow. Nothing is changed, and no server is contacted. Whatever the caller may not read is
- * recorded as not checked. */
+ * follow. Nothing is changed, and no server is contacted, except for a member's login to its own
+ * sshd (server/sshd/check.h). Whatever the caller may not read is recorded as not checked. */
 #ifndef MOAT_DOCTOR_MACHINE_MACHINE_H
 #define MOAT_DOCTOR_MACHINE_MACHINE_H
 
 #include "core/diag/rule.h"
 #include "etcd/conf/conf.h"
+
+/* Doctor's own login to a member's sshd, as the report's scope names it, and the rule for it. */
+#define MACHINE_SSHD_LOGIN "a member's login to this machine's sshd"
+#define MACHINE_SSHD_RULE  "members and clients must be able to log in again when they restart"
 
 struct machine_options {
     const char *config_file; /* examine only the server that this file configures; may be NULL */

@@ -192,6 +192,7 @@ static void write_metrics(void *arg, struct buf *out)
         peers_metrics(s->peer_transport.peers, out);
     if (s->switching.transport)
         rafthttp_metrics(s->switching.transport, out);
+    own_sshd_watch_metrics(&s->sshd, out);
     learner_lag_metrics(&s->open.services.lag, out);
     logger_metrics(&s->daemon.logger, out);
     process_write_metrics(out);

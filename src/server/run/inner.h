@@ -18,6 +18,7 @@
 #include "server/run/repair.h"
 #include "server/run/revocations.h"
 #include "server/run/switching.h"
+#include "server/sshd/watch.h"
 
 /* The objects that exist from server_open until server_close. */
 struct open_member {
@@ -60,6 +61,7 @@ struct server {
     struct revocations revocations;
     struct ca_feed ca_feed;
     struct port_locks port_locks;
+    struct own_sshd_watch sshd;
     struct listeners listeners;
     struct timer removed;     /* fires after this member is removed from the cluster */
     const char **client_urls; /* the advertised client URLs, for the member list */
@@ -77,6 +79,8 @@ static inline bool server_has_failed(const struct server *s)
 /* Bind the server's addresses, and choose the handler for each kind of listener (listen.c). */
 MUST_USE enum rc server_listen(struct server *s, struct err *err);
 void server_stop_listening(struct server *s);
+/* Start checking this machine's sshd, if the other members connect through it. */
+void server_watch_sshd(struct server *s);
 void server_follow_route(void *server); /* callback for ca_feed.on_route */
 
 /* The functions below are in lifecycle.c. */

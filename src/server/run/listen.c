@@ -1,5 +1,6 @@
 /* Gives each accepted connection its protocol layer and request handler. */
 #include "etcd/conf/options.h"
+#include "etcd/discovery/peer_route.h"
 #include "server/peer/probe.h"
 #include "server/run/inner.h"
 
@@ -96,8 +97,23 @@ enum rc server_listen(struct server *s, struct err *err)
 
 void server_stop_listening(struct server *s)
 {
+    own_sshd_watch_stop(&s->sshd);
     port_locks_release(&s->port_locks);
     listeners_close(&s->listeners);
+}
+
+void server_watch_sshd(struct server *s)
+{
+    const struct conf *c = s->conf;
+    /* A temporary server listens only on Unix sockets. */
+    if (!peer_route_is_published(c) || c->advertise_client_urls.n == 0 ||
+        c->initial_advertise_peer_urls.n == 0 || c->listen_peer_urls.n == 0 ||
+        conf_url_is_socket(c->listen_peer_urls.v))
+        return;
+    const struct conf_url *peer = c->initial_advertise_peer_urls.v;
+    const struct own_sshd_check member = {
+        c->pki, peer->host, {c->advertise_client_urls.v[0].port, peer->port}};
+    own_sshd_watch_start(&s->sshd, s->loop, &member);
 }
 
 void server_follow_route(void *server)
@@ -107,4 +123,5 @@ void server_follow_route(void *server)
     if (port_locks_take(&s->port_locks, s->conf->pki, &s->listeners, &why) != RC_OK)
         log_warn(s->env->log, "ssh.notice", "host", STR("localhost"), "what", STR(why.text));
     peer_transport_follow_route(&s->peer_transport);
+    server_watch_sshd(s);
 }

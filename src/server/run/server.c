@@ -21,6 +21,7 @@ static void on_hangup(void *arg)
     tls_config_reload(&s->clients);
     tls_config_reload(&s->peers);
     audit_log_reopen(s->audit);
+    own_sshd_watch_hurry(&s->sshd);
 }
 
 /* Start the server without waiting for a quorum, because `systemctl start` must return on a
@@ -78,6 +79,8 @@ static enum rc start(void *arg, struct err *err)
         rc = listeners_begin(&s->listeners, err);
     if (rc == RC_OK && s->open.services.api)
         server_announce(s);
+    if (rc == RC_OK)
+        server_watch_sshd(s);
     s->started = true;
     return rc;
 }
@@ -99,6 +102,7 @@ static enum rc stop(void *arg, enum rc rc)
     examiner_fini(&s->examiner);
     jwt_free(s->jwt);
     ca_feed_close(&s->ca_feed);
+    own_sshd_watch_stop(&s->sshd); /* the feed may have started it during the shutdown */
     revocations_close(&s->revocations);
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);

@@ -3,6 +3,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
+#include "server/sshd/check.h"
 #include "setup/attendant/ssh_host.h"
 #include "setup/node/data.h"
 #include "setup/node/host.h"
@@ -13,8 +14,10 @@
 #include "setup/node/ssh_reach.h"
 #include "setup/node/steps.h"
 #include "setup/node/user_members.h"
+#include "ssh/client/bastion.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
+#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 6 minutes."
 
 struct publishing {
     struct node *n;
@@ -24,6 +27,7 @@ struct publishing {
     struct pb_member_list_response list;
     const char *ssh_host;
     struct route route; /* the newest that is known */
+    bool saw_other_key; /* a member's host key is not the one in that route */
 };
 
 static const char *host_of(struct setup *s, const struct pb_member *m)
@@ -51,20 +55,25 @@ static enum rc try_member(struct publishing *p, struct slice url)
 }
 
 /* This member has no quorum if the others refuse its new host key, but it can still reach them. */
-static enum rc find_quorum(struct publishing *p)
+static enum rc try_others(struct publishing *p)
+{
+    const struct profile_settings *known = &p->client.settings;
+    const char *own = plan_url(p->s, &p->n->plan, p->n->plan.client_port);
+    enum rc rc = RC_TIMEOUT;
+    for (size_t i = 0; i < known->endpoints_n && rc != RC_OK; i++) {
+        if (slice_is(known->endpoints[i], own))
+            continue;
+        rc = try_member(p, known->endpoints[i]);
+        p->saw_other_key |= rc != RC_OK && strstr(p->c.calls.lost.text, BASTION_KEY_UNKNOWN);
+    }
+    return rc;
+}
+
+static enum rc lack_quorum(struct publishing *p)
 {
     struct node *n = p->n;
-    const struct profile_settings *known = &p->client.settings;
-    const char *own = plan_url(p->s, &n->plan, n->plan.client_port);
-    enum rc rc = try_member(p, membership_local_url(n));
-    for (size_t i = 0; i < known->endpoints_n && rc != RC_OK; i++)
-        if (!slice_is(known->endpoints[i], own))
-            rc = try_member(p, known->endpoints[i]);
-    if (rc == RC_OK)
-        return RC_OK;
     setup_advise(p->s, "Start the members that are down, and repeat the command.");
     if (p->route.active) {
-        setup_advise(p->s, "If sshd was just repaired, wait 30 s and repeat the command.");
         setup_advise(p->s,
                      "If changed host keys have cost the quorum, first run this on each member. "
                      "Mutual TLS alone then verifies the members, until a key is published:");
@@ -74,6 +83,12 @@ static enum rc find_quorum(struct publishing *p)
     return err_set(&p->s->err, RC_TIMEOUT,
                    "cannot publish the host key of %s, because no member with a quorum answers%s%s",
                    n->plan.name, *p->c.calls.lost.text ? ": " : "", p->c.calls.lost.text);
+}
+
+static enum rc find_quorum(struct publishing *p)
+{
+    const bool found = try_member(p, membership_local_url(p->n)) == RC_OK || try_others(p) == RC_OK;
+    return found ? RC_OK : lack_quorum(p);
 }
 
 /* The feature level does not tell the releases apart, but older ones ignore clients_of_ca. */
@@ -254,12 +269,63 @@ static enum rc reach_self(struct publishing *p)
     return rc;
 }
 
+/* End the pause of the member's check of its own sshd. Returns true if that check had failed. */
+static bool forget_failure(struct node *n)
+{
+    account_enter(&n->account);
+    const bool had_failed = own_sshd_forget(n->places.pki);
+    account_leave(&n->account);
+    return had_failed;
+}
+
+/* Members that sshd has refused pause their logins, until this member's server restarts. A restart
+ * also closes this member's connections, which another broken sshd may not admit again. It is
+ * therefore safe only if the member has no quorum to lose. */
+static enum rc finish_without_quorum(struct publishing *p, bool restart)
+{
+    struct node *n = p->n;
+    if (restart && service_restart(&n->server) != RC_OK)
+        return p->s->err.rc;
+    setup_say("sshd on %s admits the members, and its host key is already published.",
+              n->plan.name);
+    if (restart)
+        setup_say("Restarted the server, which had no quorum, so that the members reconnect now.");
+    else
+        setup_say(WAIT_NOTE);
+    setup_say("If the quorum does not return, run `moat doctor` on each other member.");
+    return RC_OK;
+}
+
+/* Finish the command in a cluster that already uses SSH. */
+static enum rc republish(struct publishing *p, bool changed)
+{
+    struct node *n = p->n;
+    const bool listed = is_listed(p);
+    const bool repaired = listed && (forget_failure(n) || changed);
+    if (try_member(p, membership_local_url(n)) != RC_OK) {
+        /* The others may be broken too, and each refused login brings a ban closer. */
+        if (repaired)
+            return finish_without_quorum(p, service_is_unit(&n->server));
+        if (try_others(p) != RC_OK)
+            return listed && !p->saw_other_key ? finish_without_quorum(p, false) : lack_quorum(p);
+    }
+    enum rc rc = update(p);
+    if (rc == RC_OK && can_dial_self(p))
+        rc = reach_self(p);
+    if (rc == RC_OK && !listed)
+        forget_failure(n);
+    if (rc == RC_OK && repaired)
+        setup_say(WAIT_NOTE);
+    return rc;
+}
+
 /* A damaged setup of sshd may be why there is no quorum, so it is repaired first. A move changes
  * nothing until the cluster has been checked. */
 static enum rc publish(struct node *n)
 {
     struct publishing p = {.n = n, .s = n->s, .route = node_ssh_route(n)};
     const bool moves = !p.route.active;
+    const bool had_changed = n->s->changed; /* by starting the server */
     struct plan next = n->plan;
     next.ssh = true;
     enum rc rc = plan_apply_flags(p.s, &next);
@@ -279,12 +345,8 @@ static enum rc publish(struct node *n)
         n->plan = next;
         rc = node_save(n);
     }
-    if (rc == RC_OK && !moves)
-        rc = find_quorum(&p);
     if (rc == RC_OK)
-        rc = update(&p);
-    if (rc == RC_OK && !moves && can_dial_self(&p))
-        rc = reach_self(&p);
+        rc = moves ? update(&p) : republish(&p, p.s->changed && !had_changed);
     connect_close(&p.c);
     profile_fini(&p.client);
     return rc;

@@ -163,6 +163,28 @@ struct sshd_line sshd_decide_listen_line(const char *settings, const char *addre
     return (struct sshd_line){"ListenAddress", socket};
 }
 
+struct sshd_line sshd_decide_algorithm_line(const char *settings, const char *mismatch,
+                                            struct arena *arena)
+{
+    static const struct {
+        const char *error;
+        struct sshd_line addition;
+    } lists[] = {
+        {"no matching key exchange method", {"KexAlgorithms", "curve25519-sha256"}},
+        {"no matching host key type", {"HostKeyAlgorithms", "ssh-ed25519"}},
+        {"no matching cipher", {"Ciphers", "aes256-gcm@openssh.com"}},
+        {"no matching MAC", {"MACs", "hmac-sha2-256-etm@openssh.com"}},
+    };
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        const struct sshd_line *add = &lists[i].addition;
+        const char *now = values_of(settings, add->keyword, arena);
+        if (strstr(mismatch, lists[i].error))
+            return (struct sshd_line){
+                add->keyword, arena_printf(arena, "%s%s%s", now, *now ? "," : "", add->value)};
+    }
+    return (struct sshd_line){0};
+}
+
 const char *sshd_decide_closed_socket(const char *settings, struct slice bound, struct arena *arena)
 {
     const char *configured = values_of(settings, "ListenAddress", arena);

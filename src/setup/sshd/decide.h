@@ -56,6 +56,11 @@ struct sshd_lines sshd_decide_replaced_limits(const char *settings, const char *
 struct sshd_line sshd_decide_listen_line(const char *settings, const char *address, unsigned port,
                                          bool activated, struct arena *arena);
 
+/* Return the line that adds one of moat's algorithms to sshd's list. `mismatch` is the error of the
+ * failed negotiation. The keyword is NULL if no setting helps. */
+struct sshd_line sshd_decide_algorithm_line(const char *settings, const char *mismatch,
+                                            struct arena *arena);
+
 /* Return the first of sshd's sockets that a reload would close, or NULL. `bound` has the
  * "HOST:PORT" of each socket, separated by spaces. */
 const char *sshd_decide_closed_socket(const char *settings, struct slice bound,

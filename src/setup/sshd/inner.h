@@ -38,6 +38,7 @@ struct sshd_job {
     struct sshd_listener sshd;
     const char *drop_in; /* the text that DROP_IN should have */
     const char *before;  /* the account's settings before the change */
+    const char *include; /* the Include pattern that covers DROP_IN */
     bool reloaded;
     bool ignores_revocations; /* the texts are those of releases that check no revocation list */
 };
@@ -83,6 +84,8 @@ MUST_USE enum rc sshd_settings_preview(struct sshd_job *j);
 MUST_USE enum rc sshd_policy_refuse(struct sshd_job *j, const struct sshd_login *login);
 /* Print the administrator's limits on forwarding that the drop-in replaces. */
 void sshd_policy_report_replaced(struct sshd_job *j);
+/* Print what the administrator's tools must not remove. */
+void sshd_policy_report_needs(struct sshd_job *j);
 
 /* ---- user.c ---- */
 

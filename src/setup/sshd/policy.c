@@ -2,9 +2,13 @@
  *
  * moat does not override them, but prints an exception for the administrator to add. They are found
  * before the trial login, because sshd and fail2ban block an address after failed logins. */
+#include "core/base/text.h"
+#include "core/os/atomic_file.h"
 #include "setup/sshd/inner.h"
 
-#define EXCEPTIONS DROP_IN_DIR "/00-allow-" ROUTE_ACCOUNT ".conf"
+#define EXCEPTIONS    DROP_IN_DIR "/00-allow-" ROUTE_ACCOUNT ".conf"
+#define PAM_RULES     "/etc/security/access.conf"
+#define PAM_EXCEPTION "+:" ROUTE_ACCOUNT ":ALL"
 
 enum rc sshd_policy_refuse(struct sshd_job *j, const struct sshd_login *login)
 {
@@ -44,4 +48,41 @@ void sshd_policy_report_replaced(struct sshd_job *j)
     for (size_t i = 0; i < limits.n; i++)
         j->opt->say("That file overrides sshd's \"%s %s\" for " ROUTE_ACCOUNT " only.",
                     limits.v[i].keyword, limits.v[i].value);
+}
+
+/* Return true if a line of the file that is not a comment contains the text. */
+static bool has_setting(const char *path, const char *wanted)
+{
+    AUTO(buf_fini) struct buf text = {0};
+    if (atomic_file_read(path, &text, NULL) != RC_OK)
+        return false;
+    for (struct slice rest = buf_slice(&text); rest.n > 0;) {
+        const struct slice line = text_trim_space(slice_take_until(&rest, '\n'));
+        if (line.n > 0 && *line.p != '#' && memmem(line.p, line.n, wanted, strlen(wanted)))
+            return true;
+    }
+    return false;
+}
+
+/* pam_access applies the first rule that matches. */
+const char *sshd_pam_exception(void)
+{
+    /* sshd's own file, and those that it includes on Debian and on Red Hat. */
+    static const char *const stacks[] = {"/etc/pam.d/sshd", "/etc/pam.d/common-account",
+                                         "/etc/pam.d/password-auth"};
+    for (size_t i = 0; i < ARRAY_LEN(stacks); i++)
+        if (has_setting(stacks[i], "pam_access.so") && !has_setting(stacks[i], "accessfile=") &&
+            !has_setting(PAM_RULES, PAM_EXCEPTION))
+            return "sed -i --follow-symlinks '1i " PAM_EXCEPTION "' " PAM_RULES;
+    return NULL;
+}
+
+void sshd_policy_report_needs(struct sshd_job *j)
+{
+    j->opt->say("Configuration management must keep the account " ROUTE_ACCOUNT ", and:");
+    j->opt->say("  - the file " DROP_IN);
+    j->opt->say("  - the file " KEYS_SCRIPT ", with mode 0644");
+    if (sshd_file_read(j, EXCEPTIONS))
+        j->opt->say("  - the file " EXCEPTIONS);
+    j->opt->say("  - the line `Include %s` in %s", j->include, j->sshd.config);
 }

@@ -119,6 +119,7 @@ static bool expand(struct sshd_job *j, const char *word, const char *candidate, 
         buf_printf(out, "Include \"%s\"\n", word);
         return false;
     }
+    j->include = word;
     sshconf_files_glob(&files, pattern, &paths);
     for (struct slice rest = buf_slice(&paths); rest.n > 0;) {
         const char *path = (const char *)slice_take_until(&rest, '\0').p;

@@ -7,6 +7,7 @@
 #include "core/os/account.h"
 #include "core/os/disk.h"
 #include "core/os/lock.h"
+#include "setup/command/account.h"
 #include "setup/profile/places.h"
 #include "setup/sshd/inner.h"
 #include "ssh/proto/key.h"
@@ -154,6 +155,7 @@ static enum rc prepare(struct sshd_job *j)
         opt->say("Wrote " DROP_IN ", and reloaded sshd.");
     if (!old_drop_in)
         sshd_policy_report_replaced(j);
+    sshd_policy_report_needs(j);
     opt->changed |= created || new_script || new_drop_in;
     opt->ssh_port = opt->ssh_port ? opt->ssh_port : j->sshd.port;
     return RC_OK;
@@ -183,6 +185,19 @@ static enum rc verify_file(struct sshd_job *j, const char *path, const char *exp
                    text ? "differs from what this member needs" : "is missing");
 }
 
+/* sshd runs the script under the server's account. */
+static enum rc verify_script_mode(struct sshd_job *j)
+{
+    const struct account owner = {j->opt->uid, j->opt->gid};
+    account_enter(&owner);
+    const bool readable = sshd_file_read(j, KEYS_SCRIPT);
+    account_leave(&owner);
+    return readable ? RC_OK
+                    : err_set(&j->s.err, RC_PERMISSION,
+                              "the server's account cannot read " KEYS_SCRIPT
+                              ", so sshd accepts no certificate; the file needs mode 0644");
+}
+
 static enum rc verify(struct sshd_job *j)
 {
     AUTO(os_account_fini) struct os_account account = {0};
@@ -192,6 +207,7 @@ static enum rc verify(struct sshd_job *j)
     j->opt->outdated = j->ignores_revocations = drop_in && !strstr(drop_in, KEYS_SCRIPT " %k\n");
     if (sshd_drop_in_make(j) != RC_OK || verify_file(j, DROP_IN, j->drop_in) != RC_OK ||
         verify_file(j, KEYS_SCRIPT, sshd_script_text(j, NULL)) != RC_OK ||
+        verify_script_mode(j) != RC_OK ||
         verify_file(j, sshd_lock_path(j, j->opt->client_port), NULL) != RC_OK ||
         verify_file(j, sshd_lock_path(j, j->opt->peer_port), NULL) != RC_OK ||
         os_account_find(ROUTE_ACCOUNT, &account, err) != RC_OK)

@@ -9,6 +9,8 @@
 
 #include <sys/types.h>
 
+#define SSHD_LOG_COMMAND "journalctl -n 20 -t sshd -t sshd-session"
+
 struct sshd_setup {
     const char *pki; /* the member's directory with ROUTE_CA_FILE and the ports' locks */
     uid_t uid;       /* its owner, who runs the server; may be root */
@@ -36,5 +38,9 @@ MUST_USE enum rc sshd_remove(struct sshd_setup *s, struct err *err);
 /* Check, without a change or a login, that sshd is still prepared and has the key s->host_key.
  * Returns RC_FOREIGN if only the key differs, and RC_AGAIN if sshd waits for socket activation. */
 MUST_USE enum rc sshd_verify(struct sshd_setup *s, struct err *err);
+
+/* Return the command that makes pam_access admit the account. Returns NULL if sshd does not use
+ * pam_access with its usual file, or if that file has the exception. */
+const char *sshd_pam_exception(void);
 
 #endif

@@ -57,7 +57,8 @@ def changed_key(scratch):
     third = "moat ctl --endpoints https://10.0.0.3:2379 get /app/a"
     fails(site.lab.run(third), "host key of 10.0.0.3", "moat join --ssh")
     wait_for(lambda: "host key of 10.0.0.3" in site.log("etcd-1"), WAIT_S, "the member's warning")
-    check("Accepted publickey for moat-forward" not in site.sshd["etcd-3"].log(), "a machine has logged in")
+    logins = set(re.findall(r"Accepted publickey for moat-forward from (\S+)", site.sshd["etcd-3"].log()))
+    check(logins <= {"10.0.0.3"}, "another machine has logged in", logins)
 
     has(site.sh("etcd-3", "moat join --ssh"), "The host key of etcd-3 is published")
     eventually(site, "etcd-3", HEALTH)

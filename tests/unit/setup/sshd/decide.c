@@ -254,6 +254,24 @@ static void test_the_line_for_a_new_address_depends_on_its_family(void **state)
                         "ListenStream 192.0.2.1:2200");
 }
 
+static void test_the_line_for_a_mismatch_keeps_the_configured_algorithms(void **state)
+{
+    static const char settings[] = "kexalgorithms k\nhostkeyalgorithms h\nciphers c1,c2\nmacs m\n";
+    static const char *const cases[][3] = {
+        {"no matching key exchange method found", "KexAlgorithms", "k,curve25519-sha256"},
+        {"no matching host key type found", "HostKeyAlgorithms", "h,ssh-ed25519"},
+        {"no matching cipher found", "Ciphers", "c1,c2,aes256-gcm@openssh.com"},
+        {"no matching MAC found", "MACs", "m,hmac-sha2-256-etm@openssh.com"},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct sshd_line line = sshd_decide_algorithm_line(settings, cases[i][0], &arena);
+        assert_string_equal(line.keyword, cases[i][1]);
+        assert_string_equal(line.value, cases[i][2]);
+    }
+    assert_null(sshd_decide_algorithm_line(settings, "no matching compression", &arena).keyword);
+}
+
 static const char *closed_socket(const char *settings, const char *bound)
 {
     const char *socket = sshd_decide_closed_socket(settings, slice_str(bound), &arena);
@@ -358,6 +376,7 @@ int main(void)
         cmocka_unit_test(test_a_line_conflicts_only_if_it_changes_a_value_of_the_drop_in),
         cmocka_unit_test(test_limits_on_forwarding_are_reported_if_the_drop_in_changes_them),
         cmocka_unit_test(test_the_line_for_a_new_address_depends_on_its_family),
+        cmocka_unit_test(test_the_line_for_a_mismatch_keeps_the_configured_algorithms),
         cmocka_unit_test(test_a_reload_closes_the_sockets_that_are_no_longer_configured),
         cmocka_unit_test(test_every_host_key_file_is_listed),
         cmocka_unit_test(test_the_path_of_a_host_key_may_contain_a_space),
