@@ -13,7 +13,7 @@ moat-doctor - find the problems of a machine and a cluster, and suggest fixes
 # DESCRIPTION
 
 *moat doctor* examines this machine, and then queries all members of the cluster at once. The servers may run moat, or
-etcd 3.4 to 3.7. The command needs no quorum, and changes nothing.
+etcd 3.4 to 3.7. The command needs no quorum, and changes nothing in the cluster.
 
 Each finding has a location, a cause, a stable rule ID and a fix. A finding also cites any matching recommendation in
 the CIS Kubernetes Benchmark. Where possible, the fix is a command to paste. Anything that you are not allowed to read
@@ -162,7 +162,9 @@ _disk-hung_ (error), _disk-slow_ (warning)
 	A write to a member's disk has not finished within an election timeout, or the disk's syncs take 100 ms or more.
 
 _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
-	A running member cannot be reached at its advertised client URL.
+	A running member cannot be reached at its advertised client URL. In a cluster from *moat init --ssh*, its SSH port
+	may refuse this machine because of a rate limit, a ban or a rule of sshd; the fix shows how to exempt the members.
+	After such a refusal, doctor does not connect to that member for a while, so that the address is not banned.
 
 _learner-no-leader_ (error)
 	A running learner cannot reach the voters, or is no longer in the member list.
