@@ -232,6 +232,7 @@ static void make_api(struct server *s)
                 .examiner = &s->examiner.api,
                 .spool_path = s->dir.spool,
                 .backups_path = s->dir.backups,
+                .has_route = &s->peer_transport.has_route,
                 .jwt = s->jwt,
                 .random = os_random},
         .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};

@@ -54,7 +54,10 @@ static const char *explain(struct api *a, bool names)
     else
         buf_printf(&a->missing, "%s; start the missing members",
                    names ? "" : "some members do not respond");
-    if (!reachable)
+    if (!reachable && a->opt.has_route && *a->opt.has_route)
+        buf_append_str(&a->missing, "; if they are running, a rate limit or ban on their SSH port "
+                                    "may refuse this member: run `moat doctor`");
+    else if (!reachable)
         buf_append_str(&a->missing, "; if they are permanently lost, use `moat recover` to "
                                     "continue with the remaining members");
     buf_append_u8(&a->missing, 0);
