@@ -208,6 +208,7 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 
 *--to* [_HOST_:]_PORT_
 	The service that this machine offers through the hub. Use *--to* with a token from *moat hub invite --listen*.
+	If *--to* is repeated, *moat join* prints a warning and uses the last value.
 
 *--listen* [_ADDRESS_:]_PORT_,...
 	Listen on these local ports, one for each remote address that the token allows. By default, the tunnel listens on

@@ -187,13 +187,18 @@ static enum rc join_tunnel(struct setup *s, const struct tunnel_token *token)
                                                 "owner",      "peer-port",   "ssh-hostkey",
                                                 "ssh-id",     "ssh-url",     NULL};
     const struct flag_value *listen = flag_strings(&s->cli->flags, "listen");
-    const struct tunnel_join_options opt = {flag_given(&s->cli->flags, "to"),
+    const struct flag_value *to = flag_strings(&s->cli->flags, "to");
+    const struct tunnel_join_options opt = {to->changed ? to->list[to->list_n - 1] : NULL,
                                             {(const char *const *)listen->list, listen->list_n}};
     const char *unfit = first_given(s->cli, cluster_flags);
     if (unfit)
         return err_set(&s->err, RC_INVALID,
                        "--%s is for a cluster, but this token is for a tunnel; omit the flag",
                        unfit);
+    if (to->list_n > 1)
+        setup_say("Warning: --to is given %zu times, but a token offers only one port; using the "
+                  "last, --to %s",
+                  to->list_n, opt.to);
     return tunnel_join(s, token, &opt);
 }
 

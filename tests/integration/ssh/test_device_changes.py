@@ -21,7 +21,10 @@ def first_address(scratch):
     token = lab.invite(WEB + " --address 127.0.0.9")
     lab.fails(f"moat join {token} --to 80", "cannot reach the hub", "--address")
     lab.fails(f"moat join {token} --to 80 --address 'a b'", "invalid --address")
-    lab.join(token, "--to 80 --address hub").kill()
+    joined = lab.join(token, "--to 81 --to 80 --address hub")
+    has(joined.log(), "Warning: --to is given 2 times", "using the last, --to 80")
+    same(ask(8001), b"a")
+    joined.kill()
     for flags in ("", "--address hub"):
         lab.close()
         again = lab.start(f"moat join {token} --to 80 --dir web {flags}", "ann").logs("Connection refused")
