@@ -370,7 +370,8 @@ static enum rc confirm_rotation(struct visit *v, struct slice cert, struct err *
     struct pki_key *key = NULL;
     struct pb_range_response found;
     char id[CA_KEY_HASH_LEN + 1];
-    if (profile_read_file(v->profile->dir, PROFILE_KEY_FILE, &pem, err) != RC_OK ||
+    if (profile_copy_await(v->profile->dir, cert, err) != RC_OK ||
+        profile_read_file(v->profile->dir, PROFILE_KEY_FILE, &pem, err) != RC_OK ||
         pki_key_read(buf_slice(&pem), NULL, &key, err) != RC_OK)
         return RC_CORRUPT;
     ca_key_hash(key, id);
