@@ -31,7 +31,7 @@
 #define BASTION_HOSTS_MAX    128u   /* maximum number of SSH hosts in use with %h */
 /* With %h, a session without connections is closed after one to two times this long. A shorter
  * time would let occasional connections exceed the host's rate limit. */
-#define BASTION_IDLE_MS     30000u
+#define BASTION_IDLE_MS     15000u
 #define BASTION_UNLISTED_MS 5000u
 #define BASTION_REFRESH_MS  60000u
 /* With fails_over, a session ends after (BASTION_FAILOVER_PROBES + 1) silent intervals. */

@@ -188,7 +188,9 @@ static void observe_pause(struct bastion_host *h, const struct pause *p)
     h->retry_ns = now_ns(h) + min_u64(p->ns, (uint64_t)BASTION_RETRY_MS_MAX * NS_PER_MS);
     h->fails_dials = p->failure.rc != RC_OK && p->ns > (uint64_t)BASTION_WAIT_MS * NS_PER_MS;
     if (h->fails_dials) {
-        h->failure = p->failure;
+        h->failure = p->failure; /* possibly another bastion's, which had no log */
+        if (h->bastion->env->log)
+            log_failure(h, h->failure.rc, h->failure.text);
         h->rejected = h->failure.rc == RC_FOREIGN || h->failure.rc == RC_PERMISSION;
     }
     env_after(h->bastion->env, &h->soon, 0);

@@ -5,6 +5,7 @@
 #include "ssh/client/link.h"
 
 #include "core/base/mem.h"
+#include "core/text/url_split.h"
 #include "net/io/child.h"
 #include "net/io/dial.h"
 #include "net/io/transit.h"
@@ -201,8 +202,17 @@ static void begin_step(struct link *l)
 
 static void note_greeting(struct link *l)
 {
-    l->outcome.is_greeted |= *ssh_session_facts(l->session)->version != '\0';
-    l->outcome.is_hub |= ssh_client_denial(l->session).is_hub;
+    char ip[ADDRESS_TEXT_MAX];
+    struct slice host = url_split_host(slice_str(l->peer)).name;
+    if (!*ssh_session_facts(l->session)->version)
+        return;
+    snprintf(ip, sizeof(ip), "%.*s", (int)host.n, (const char *)host.p);
+    l->outcome.is_greeted = true;
+    /* ufw and fail2ban ignore a machine's connections to itself. */
+    if (io_ip_is_own(ip))
+        l->outcome.host = SSH_HOST_EXEMPT;
+    else if (ssh_client_denial(l->session).is_hub)
+        l->outcome.host = SSH_HOST_HUB;
 }
 
 static void on_ordered(void *arg, const char *algorithms)

@@ -51,8 +51,8 @@ struct slice link_user_key(const struct link *l);
 struct io_sockaddr link_local_address(const struct link *l);
 struct link_outcome {
     enum ssh_retry_result result;
-    bool is_greeted; /* the host or a jump host has sent its version */
-    bool is_hub;     /* that version is moat's */
+    bool is_greeted;          /* the host or a jump host has sent its version */
+    enum ssh_retry_host host; /* SSH_HOST_DEFENDED unless is_greeted */
 };
 /* Return what the link's attempt means for the next one. Call this once the link is ready, or from
  * `closed`. */

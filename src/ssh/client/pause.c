@@ -13,7 +13,7 @@ struct history {
     char name[ADDRESS_NAME_MAX];
     struct ssh_retry retry;
     uint64_t stamp;
-    bool is_hub;
+    enum ssh_retry_host seen;
     struct err failure;
 };
 
@@ -46,22 +46,21 @@ static void unlock(void)
     (void)pthread_mutex_unlock(&table.lock);
 }
 
-enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, bool is_hub)
+enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, enum ssh_retry_host seen)
 {
     const char *exempt = environment_get(PAUSE_EXEMPT_VARIABLE);
     bool is_direct = !host->jump && !host->proxy_command && !host->proxy_url;
-    /* ufw and fail2ban ignore a machine's connections to itself. */
     if ((exempt && strcmp(exempt, "1") == 0) ||
         (is_direct && (io_host_is_localhost(host->hostname) || io_ip_is_own(host->hostname))))
         return SSH_HOST_EXEMPT;
-    return is_hub ? SSH_HOST_HUB : SSH_HOST_DEFENDED;
+    return seen;
 }
 
 struct pause pause_begin(struct env *env, const struct pause_attempt *a)
 {
     const uint64_t now_ns = env_now_ns(env);
     struct history *h = lock_history(a->name);
-    h->retry.host = pause_host_kind(a->host, h->is_hub);
+    h->retry.host = pause_host_kind(a->host, h->seen);
     if (h->retry.failures > 0 && a->stamp != h->stamp)
         ssh_retry_wake(&h->retry, now_ns);
     struct pause p = {max_u64(ssh_retry_due_ns(&h->retry, a->share), now_ns) - now_ns, h->failure};
@@ -77,7 +76,9 @@ void pause_end(struct env *env, const char *name, struct link_outcome outcome,
                const struct err *failure)
 {
     struct history *h = lock_history(name);
-    h->is_hub = outcome.is_greeted ? outcome.is_hub : h->is_hub;
+    h->seen = outcome.is_greeted ? outcome.host : h->seen;
+    if (h->retry.host == SSH_HOST_DEFENDED)
+        h->retry.host = h->seen;
     h->failure = failure ? *failure : (struct err){0};
     ssh_retry_end(&h->retry, outcome.result, env_now_ns(env), rng_below(env->rng, UINT32_MAX));
     unlock();

@@ -14,8 +14,8 @@
 /* If this variable is 1, the operator has exempted this machine from the hosts' limits. */
 #define PAUSE_EXEMPT_VARIABLE "MOAT_SSH_EXEMPT"
 
-/* Classify a host for the retry function. `is_hub` is from the last link_outcome that had it. */
-enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, bool is_hub);
+/* Classify a host for the retry function. `seen` is from the last link that it has greeted. */
+enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, enum ssh_retry_host seen);
 
 struct pause_attempt {
     const char *name;

@@ -92,8 +92,8 @@ static void note_outcome(struct server_conn *u)
     struct link_outcome outcome = link_outcome(u->link);
     if (u->is_up && env_now_ns(env) - u->since_ns < STEADY_NS)
         outcome.result = SSH_ATTEMPT_FAILED;
-    u->is_hub = outcome.is_greeted ? outcome.is_hub : u->is_hub;
-    u->history.host = pause_host_kind(u->host, u->is_hub);
+    u->seen = outcome.is_greeted ? outcome.host : u->seen;
+    u->history.host = pause_host_kind(u->host, u->seen);
     ssh_retry_end(&u->history, outcome.result, env_now_ns(env), rng_below(env->rng, UINT32_MAX));
 }
 
