@@ -4,9 +4,9 @@
 # 10.0.0.2, 10.0.0.3 ... on a bridge that leads nowhere else. Only apt uses this machine's network.
 #
 # A process of its own holds each network namespace, so a machine has its address as soon as it boots.
-# Checks run in subshells, so the number of each machine's first process is kept in a file.
+# Checks run in subshells, so the numbers of that process and of the machine's first process are kept in files.
 machines=
-holders=
+switch=
 clock= # variables for libfaketime, which "on" passes to every command
 groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)
 group=$groups/moat-test-deb.$$
@@ -17,7 +17,6 @@ new_network()
 {
     unshare --net sleep infinity &
     holder=$!
-    holders="$holders $holder"
     soon grep -qx sleep "/proc/$holder/comm"
 }
 
@@ -32,32 +31,66 @@ create()
     fi
     for machine; do
         machines="$machines $machine"
-        new_network
-        nsenter --target "$switch" --net ip link add "to-$machine" up master switch \
-            type veth peer eth0 netns $holder
-        printf 'link set lo up\nlink set eth0 up\naddress add 10.0.0.%s/24 dev eth0\n' \
-            "$(echo "$machines" | wc -w)" | nsenter --target $holder --net ip -batch -
-        echo $holder >"$work/$machine.network"
-        rm -rf --one-file-system "${work:?}/$machine"
-        cp -a "${base_system:-$work/base}" "$work/$machine"
+        plug_in "$machine" up
+        copy_system "${base_system:-$work/base}" "$work/$machine"
         echo "$machine" >"$work/$machine/etc/hostname"
         printf '127.0.0.1 localhost\n::1 localhost\n127.0.1.1 %s\n' "$machine" >>"$work/$machine/etc/hosts"
         switch_on "$machine"
     done
 }
 
+# copy_system FROM TO - with $share_usr, the files in /usr are hard links, which a check must not write to.
+copy_system()
+{
+    rm -rf --one-file-system "$2"
+    if [ -z "${share_usr:-}" ]; then
+        cp -a "$1" "$2"
+        return
+    fi
+    mkdir "$2"
+    cp -al "$1/usr" "$2"
+    find "$1" -mindepth 1 -maxdepth 1 ! -name usr -exec cp -a -t "$2" {} +
+}
+
+# plug_in MACHINE up|down - give the machine a new network namespace, with eth0 in this state.
+plug_in()
+{
+    new_network
+    echo $holder >"$work/$1.network"
+    own_address=$(address_of "$1")
+    nsenter --target "$switch" --net ip link add "to-$1" up master switch \
+        type veth peer eth0 address "$(printf 02:00:00:00:00:%02x "${own_address##*.}")" netns $holder
+    printf 'link set lo up\nlink set eth0 %s\naddress add %s/24 dev eth0\n' "$2" "$own_address" |
+        nsenter --target $holder --net ip -batch -
+}
+
+# unplug MACHINE - from now on, the machine sends nothing, not even the end of a connection.
+unplug()
+{
+    nsenter --target "$switch" --net ip link delete "to-$1"
+    release_network "$1"
+}
+
+release_network()
+{
+    [ ! -e "$work/$1.network" ] || kill "$(cat "$work/$1.network")"
+    rm -f "$work/$1.network"
+}
+
 switch_on()
 {
-    for machine; do
-        # After a power cut, systemd removes these only if the kernel's boot ID has changed.
-        rm -rf "${work:?}/$machine"/var/tmp/systemd-private-*
-        nsenter --target "$(cat "$work/$machine.network")" --net \
-            tests/deb/boot "$work/$machine" "$group/$machine" >"$work/$machine.pid"
-    done
+    for machine; do begin_boot "$machine"; done
     for machine; do
         on "$machine" timeout 120 systemctl is-system-running --wait >/dev/null ||
             on "$machine" systemctl --failed
     done
+}
+
+begin_boot()
+{
+    # After a power cut, systemd removes these only if the kernel's boot ID has changed.
+    rm -rf "${work:?}/$1"/var/tmp/systemd-private-*
+    nsenter --target "$(cat "$work/$1.network")" --net tests/deb/boot "$work/$1" "$group/$1" >"$work/$1.pid"
 }
 
 # Cut the power.
@@ -87,12 +120,14 @@ await_off()
 
 remove_machines()
 {
-    [ -n "$holders" ] || return 0
-    # shellcheck disable=SC2086 # lists of words
-    switch_off $machines && kill $holders
+    [ -n "$switch" ] || return 0
+    # shellcheck disable=SC2086 # a list of words
+    switch_off $machines
+    for machine in $machines; do release_network "$machine"; done
+    kill "$switch"
     [ ! -d "$group" ] || rmdir "$group"
     machines=
-    holders=
+    switch=
     clock=
 }
 
