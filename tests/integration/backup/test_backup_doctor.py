@@ -204,7 +204,7 @@ def earlier_timeline(scratch):
     web = Web(scratch, *flags)
     web.shows("backups", "Passed .* ago It tested an earlier timeline")
     backup("drill", "--key", backup.key, *flags)
-    web.shows("backups", "Passed .* ago$")
+    web.shows("backups", "Passed .* ago Reported by the writer, not verified.$")
     same(writer.metric("untested_timeline_timestamp_seconds"), 0)
 
 
