@@ -1,4 +1,5 @@
 #include "cmd/common/cmd.h"
+#include "core/crypto/key_memory.h"
 #include "core/crypto/system.h"
 #include "core/os/nss.h"
 #include "core/os/process.h"
@@ -24,6 +25,7 @@ static void fill_standard_streams(void)
 int main(int argc, char **argv)
 {
     fill_standard_streams();
+    key_memory_wipe_on_free();
     if (process_is_static()) {
         nss_restrict();
         system_ignore_openssl_config();
