@@ -60,15 +60,20 @@ forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 # RECONNECTING
 
-With *-N*, moat reconnects when the SSH connection is lost. The tunnel tries to reconnect more than once a second for
-two minutes, and then every 5 to 10 seconds. If the host reports too many connections, moat always waits 5 to 10 seconds
-between attempts. When SSH disconnects, forwarded connections are lost, but local listeners stay bound. If the server
+With *-N*, moat reconnects when the SSH connection is lost. If the host is a hub or does not answer, the tunnel tries
+more than once a second for two minutes, and then about twice a minute. If the host runs sshd, the tunnel keeps within
+the limits of ufw and fail2ban: it tries at once and after 1 second, then every 16 to 35 seconds, and every 5 minutes
+after a refused login. Set *MOAT_SSH_EXEMPT=1* if the host has no such limits for this machine; the tunnel then always
+retries quickly. If the host reports too many connections, moat waits at least 5 seconds between attempts.
+
+When SSH disconnects, forwarded connections are lost, but local listeners stay bound. If the server
 refuses a forward, moat requests it again within 30 seconds. moat never exits because the server refuses a forward that
 has worked before.
 
 Until the first login succeeds, moat gives up on a host after *ConnectionAttempts* failures, or if the host key or your
 SSH key is rejected. With *-f*, *--seeds* or *ExitOnForwardFailure*, *ConnectionAttempts* defaults to 1, unless you give
-*--reconnect* or *--also*.
+*--reconnect* or *--also*. As a systemd service, the tunnel does not give up if sshd refuses your key, because systemd's
+restarts would cause a ban.
 
 *--reconnect*[=false]
 	*--reconnect=false* exits when the connection is lost. An explicit *--reconnect* also reruns _COMMAND_,

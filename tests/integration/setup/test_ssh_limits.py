@@ -6,6 +6,7 @@ tests/unit/ssh/client/retry.c has the pauses themselves, and tests/deb runs the 
 import time
 
 from harness import WAIT_S, check, has, same, test, wait_for
+from hosts import Site
 from ssh_site import HEALTH, eventually, refused, with_client
 
 DENY = ("printf '%s\\n' 'account [success=1 default=ignore] pam_succeed_if.so user = root' "
@@ -83,3 +84,25 @@ def refused_by_pam(scratch):
     # The connection from the restarted member ends a pause of five minutes.
     site.sh("two", "sed -i 1,2d /etc/pam.d/sshd && systemctl restart moat")
     eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")
+
+
+@test("a tunnel keeps within sshd's limits unless it is exempt, and its service does not exit on a refusal",
+      tier="ci")
+def tunnels(scratch):
+    site = Site(scratch, "server", "polite", "exempt", "service", separate=True)
+    site.sh("server", "echo 'LogLevel VERBOSE' >/etc/ssh/sshd_config.d/log.conf && kill -HUP 1")
+    sshd = site.sshd["server"]
+    sshd.logs_exactly(2, "Server listening on 0.0.0.0")
+    reject(site, "server", "polite", "exempt")
+    tunnel = ("ssh-keygen -q -t ed25519 -N '' -f key && {} moat tunnel -N -i key "
+              "-o StrictHostKeyChecking=accept-new -L 81:localhost:80 root@server")
+    begun = time.monotonic()
+    site.start("polite", tunnel.format("")).logs("Connection refused")
+    site.start("exempt", tunnel.format("MOAT_SSH_EXEMPT=1"))
+    service = site.start("service", tunnel.format("NOTIFY_SOCKET=@none"))
+    service.logs("Permission denied", "in 5 minutes or more")
+    wait_for(lambda: rejected(site, "server", "exempt") > 12, WAIT_S, "quick attempts")
+    count = rejected(site, "server", "polite")
+    check(count <= 2 + (time.monotonic() - begun) / 16, count)
+    check(service.alive(), service.log())
+    same(sshd.log().count(f"Connection from {site.address('service')} "), 1)
