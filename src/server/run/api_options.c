@@ -40,6 +40,7 @@ void api_options_from_conf(const struct conf *c, struct services_options *out)
     opt->member_list = (enum api_member_list)c->auth_member_list;
     opt->election_ms = (uint32_t)c->election_timeout_ms;
     opt->peers_tls_only = conf_peers_need_certificates(c);
+    opt->has_invitations = *c->pki;
     opt->strict_reconfig = c->strict_reconfig_check;
     opt->max_learners = (uint64_t)(c->max_learners > 0 ? c->max_learners : 0);
 }

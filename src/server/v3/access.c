@@ -2,6 +2,7 @@
 
 #include "db/authz/simple_token.h"
 #include "db/state/members.h"
+#include "server/v3/invitee.h"
 #include "server/v3/token_cache.h"
 
 #include <stdio.h>
@@ -378,6 +379,8 @@ bool access_admit(void *arg, struct rpc_call *call, struct slice message)
         rpc_fail_etcd(call, ETCD_NOT_SUPPORTED_FOR_LEARNER, NULL);
         return false;
     }
+    if (!invitee_admit(a, call, message))
+        return false;
     if (!auth_is_enabled(auth) || is_left_to_leader(a, call))
         return true;
     enum auth_need need = need_of(a, call, message);

@@ -126,6 +126,7 @@ struct api_options {
     bool peers_tls_only;   /* Reject a member addition or update that has peer URLs without TLS. */
     bool strict_reconfig;  /* reject membership changes that would lose the quorum */
     const bool *has_route; /* the peers are dialed through their sshd; may be NULL */
+    bool has_invitations;  /* restrict the users of invitation tokens (server/v3/invitee.h) */
     const char *members_file;          /* if set, clients cannot change the membership */
     void (*random)(void *p, size_t n); /* cryptographically secure random bytes */
 };

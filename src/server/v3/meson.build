@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'health_rpc.c',
   'inspect.c',
   'internal_call.c',
+  'invitee.c',
   'kv.c',
   'latency.c',
   'lease.c',

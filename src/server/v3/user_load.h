@@ -49,6 +49,7 @@ struct user_load {
     struct token_bucket replays;
 
     uint64_t total[RATE_COUNT]; /* amounts since the member started */
+    uint64_t invitee_bytes;     /* what a token's user has written (server/v3/invitee.h) */
     uint64_t rewrites_paid;     /* request_cost.rewritten of the puts that were not applied yet */
     struct {
         uint64_t begun_ns;
