@@ -191,6 +191,8 @@ events are *ca.attending*, *ca.invitation*, *ca.published*, *ca.failed*, *ca.rec
 
 *pki revoke*, *pki crl* and *pki renew* write their changes to the cluster, and exit with status 1 if it is unreachable.
 A change that did not reach the cluster stays in the CA directory, and *pki attend* writes it to the cluster later.
+*pki revoke* and *pki crl* also send the revocation lists to each member directly. If the cluster refuses writes, for
+example because its quota is full, these two commands succeed with a warning when every member has received the lists.
 
 When a majority of the other members confirms that a member was removed, *pki attend* revokes that member's certificates
 and deletes the user _NAME_-admin.

@@ -57,7 +57,7 @@ void pki_resume(struct pki *p, int output)
     pki_enter(p);
 }
 
-enum rc pki_publish(struct pki *p, struct err *err)
+static enum rc publish(struct pki *p, struct err *warning, struct err *err)
 {
     const struct attendant_options opt = {.dir = p->dir,
                                           .passphrase = (const char *)p->passphrase.p,
@@ -67,18 +67,31 @@ enum rc pki_publish(struct pki *p, struct err *err)
     ca_close(&p->a);
     enum rc rc = attendant_new(&opt, &a, err);
     if (rc == RC_OK)
-        rc = attendant_publish(a, err);
+        rc = p->revokes ? attendant_publish_revocation(a, warning, err) : attendant_publish(a, err);
     attendant_free(a);
     return rc;
+}
+
+enum rc pki_publish(struct pki *p, struct err *err)
+{
+    return publish(p, &(struct err){0}, err);
 }
 
 enum rc pki_publish_and_report(struct pki *p)
 {
     AUTO(mem_free_at) char *word = shell_word(p->dir);
     struct err why = {0};
+    struct err warning = {0};
     fflush(stdout);
-    enum rc rc = pki_publish(p, &why);
-    if (rc == RC_OK && !p->json)
+    enum rc rc = publish(p, &warning, &why);
+    if (rc == RC_OK && warning.rc != RC_OK)
+        fprintf(stderr,
+                "moat: warning: all members have received the revocation lists directly and apply "
+                "them now, but the cluster's keys and its copy of the CA are outdated: %s\n"
+                "A running attendant updates them when the cluster accepts writes. Otherwise run "
+                "then:\n  moat pki crl --dir %s\n",
+                warning.text, word);
+    else if (rc == RC_OK && !p->json)
         printf(
             "The revocation lists and certificates are published in the cluster, and all members "
             "that are running apply them now.\n");
@@ -86,8 +99,8 @@ enum rc pki_publish_and_report(struct pki *p)
         fprintf(stderr, "moat: the change has no effect in the cluster, because %s\n", why.text);
     else if (rc != RC_OK)
         fprintf(stderr,
-                "moat: the change is stored in %s, but is not in effect in the cluster yet: %s\n"
-                "A running attendant publishes it when the cluster is back. Otherwise run then:\n"
+                "moat: the change is stored in %s, but is not published in the cluster yet: %s\n"
+                "A running attendant keeps trying. Otherwise, run this when the cluster is back:\n"
                 "  moat pki crl --dir %s\n",
                 p->dir, why.text, word);
     return rc;

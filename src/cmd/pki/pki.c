@@ -96,6 +96,7 @@ int pki_end(struct pki *p, enum rc rc)
         p->of_cluster && (pki_list_is_new(p, CA_ROLE_TLS) || pki_list_is_new(p, CA_ROLE_MEMBERS) ||
                           (p->publish && rc == RC_OK));
     bool unpublished = has_news && pki_publish_and_report(p) != RC_OK;
+    bool disk_full = rc == RC_NO_SPACE && p->dir && authority_exists(p->dir);
     ca_close(&p->a);
     ca_owner_leave(&p->owner);
     secret_buf_fini(&p->passphrase);
@@ -105,6 +106,10 @@ int pki_end(struct pki *p, enum rc rc)
         return p->exit_status ? p->exit_status : unpublished && p->publish;
     fflush(stdout);
     fprintf(stderr, "moat: %s\n", p->err.text[0] ? p->err.text : rc_text(rc));
+    if (disk_full)
+        fputs("Free some space on the CA's disk, and repeat this command.\n", stderr);
+    if (disk_full && p->revokes)
+        fputs("Until then, you can block a user with:\n  moat ctl user delete NAME\n", stderr);
     return 1;
 }
 

@@ -18,6 +18,7 @@ struct pki {
     char *found; /* the CA directory of `moat init`, if it is used because none was named */
     struct ca_owner owner;
     bool of_cluster; /* the directory belongs to a cluster; set by pki_unlock */
+    bool revokes;    /* it suffices that the members have received the revocation lists */
     bool publish;    /* pki_end publishes even if there is no new CRL, and fails if it cannot */
     int64_t now_s;
     bool json;

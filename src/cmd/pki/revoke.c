@@ -169,7 +169,7 @@ int moat_pki_revoke(struct cli *cli)
     if (!pki_begin(&p, cli, args, args, &status))
         return status;
     enum rc rc = revoke_any(&p, &d);
-    p.publish = true;
+    p.publish = p.revokes = true;
     if (rc == RC_OK) {
         rc = p.of_cluster ? RC_OK : ca_finish(&p.a, &p.err);
         print_revoked(&p, &d, what);
@@ -195,7 +195,7 @@ int moat_pki_crl(struct cli *cli)
     enum rc rc = pki_unlock(&p);
     if (rc == RC_OK)
         rc = ca_renew_crls(&p.a, &p.err);
-    p.publish = true;
+    p.publish = p.revokes = true;
     if (rc == RC_OK)
         print_lists(&p, &(struct revocation){0}, NULL);
     return pki_end(&p, rc);

@@ -133,16 +133,17 @@ static bool has_serial(X509_CRL *crl, const ASN1_INTEGER *serial)
 /* Return true if `crl` is the only CRL in `lists` that revokes some public key
  * (core/crypto/key_serial.h). Such a CRL must be kept, because a revoked key must never become
  * valid again. A CRL with a higher number does not replace it: an outdated copy of the CA directory
- * may have signed that CRL without the revocation. */
-static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
+ * may have signed that CRL without the revocation. With `any_entry`, a revoked certificate counts
+ * like a revoked key. */
+static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists, bool any_entry)
 {
     const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crl);
     for (int i = 0; i < sk_X509_REVOKED_num(entries); i++) {
         const ASN1_INTEGER *serial =
             X509_REVOKED_get0_serialNumber(sk_X509_REVOKED_value(entries, i));
-        bool needed = ASN1_STRING_length(serial) == sizeof(struct key_serial) &&
-                      memcmp(ASN1_STRING_get0_data(serial), KEY_SERIAL_PREFIX,
-                             strlen(KEY_SERIAL_PREFIX)) == 0;
+        bool needed = any_entry || (ASN1_STRING_length(serial) == sizeof(struct key_serial) &&
+                                    memcmp(ASN1_STRING_get0_data(serial), KEY_SERIAL_PREFIX,
+                                           strlen(KEY_SERIAL_PREFIX)) == 0);
         for (int k = 0; needed && k < sk_X509_CRL_num(lists); k++)
             needed = sk_X509_CRL_value(lists, k) == crl ||
                      !has_serial(sk_X509_CRL_value(lists, k), serial);
@@ -155,15 +156,31 @@ static bool is_needed(X509_CRL *crl, const STACK_OF(X509_CRL) *lists)
 struct merge {
     struct published *set; /* a copy of the CRLs in use, to which the accepted CRLs are added */
     bool changed;
+    enum published_mode mode;
     struct pem_file cas;
     struct pem_file configured;
 };
+
+/* Drop the CA's lists with a number below `number`, except those that are still needed. */
+static void drop_older(struct merge *m, X509 *ca, uint64_t number)
+{
+    for (int i = sk_X509_CRL_num(m->set->lists) - 1; i >= 0; i--) {
+        X509_CRL *old = sk_X509_CRL_value(m->set->lists, i);
+        uint64_t its = 0;
+        if (!has_signed(ca, old) || (number_of(old, &its) && its >= number) ||
+            is_needed(old, m->set->lists, m->mode == PUBLISHED_ADD))
+            continue;
+        X509_CRL_free(sk_X509_CRL_delete(m->set->lists, i));
+        m->changed = true;
+    }
+}
 
 static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
 {
     char issuer[ISSUER_TEXT_MAX];
     uint64_t number;
     uint64_t in_use = 0;
+    const bool only_adds = m->mode == PUBLISHED_ADD;
     X509 *ca = signer_of(crl, m->cas.certs);
     x509_name(X509_CRL_get_issuer(crl), issuer, sizeof(issuer));
     if (!ca)
@@ -176,30 +193,30 @@ static enum rc merge_list(struct merge *m, X509_CRL *crl, struct err *err)
     bool known = find_highest(ca, m->set->lists, &in_use);
     known |= find_highest(ca, m->configured.crls, &in_use);
     sort_entries(crl);
-    if (known && number <= in_use && is_needed(crl, m->set->lists)) {
+    if (known && number <= in_use && is_needed(crl, m->set->lists, only_adds)) {
         add_list(m->set->lists, crl);
         m->changed = true;
         return RC_OK;
     }
-    if (known && number == in_use)
+    if (known && number <= in_use && only_adds)
         return RC_OK;
+    if (known && number == in_use) { /* PUBLISHED_ADD may have brought the same list before */
+        drop_older(m, ca, number);
+        return RC_OK;
+    }
     if (known && number < in_use)
         return err_set(err, RC_EXISTS,
                        "the list of \"%s\" has number %" PRIu64 ", but number %" PRIu64
                        " is already in use",
                        issuer, number, in_use);
     add_list(m->set->lists, crl);
-    for (int i = sk_X509_CRL_num(m->set->lists) - 2; i >= 0; i--) {
-        X509_CRL *old = sk_X509_CRL_value(m->set->lists, i);
-        if (has_signed(ca, old) && !is_needed(old, m->set->lists))
-            X509_CRL_free(sk_X509_CRL_delete(m->set->lists, i));
-    }
+    drop_older(m, ca, number);
     m->changed = true;
     return RC_OK;
 }
 
 enum rc published_merge(struct published **set, struct slice offered, const struct tls_options *opt,
-                        struct err *err)
+                        enum published_mode mode, struct err *err)
 {
     AUTO(pem_file_fini) struct pem_file text = {.path = "", .role = ROLE_CRL};
     pem_file_parse(&text, offered);
@@ -208,15 +225,19 @@ enum rc published_merge(struct published **set, struct slice offered, const stru
     if (n <= 0 || n > PUBLISHED_LISTS_MAX)
         return err_set(err, RC_MALFORMED, "the value does not consist of 1 to %d revocation lists",
                        PUBLISHED_LISTS_MAX);
-    struct merge m = {.set = copy_of(published_lists(*set))};
+    struct merge m = {.set = copy_of(published_lists(*set)), .mode = mode};
     pem_file_read(&m.cas, opt->cacert, ROLE_CACERT);
     if (opt->clients.crl && *opt->clients.crl)
         pem_file_read(&m.configured, opt->clients.crl, ROLE_CRL);
     struct err worst = {0};
+    int untrusted = 0;
     for (int i = 0; i < n; i++) {
         struct err why = {0};
-        if (merge_list(&m, sk_X509_CRL_value(text.crls, i), &why) != RC_OK &&
-            worst.rc != RC_PERMISSION)
+        enum rc rc = merge_list(&m, sk_X509_CRL_value(text.crls, i), &why);
+        /* A rotation that has not reached this server adds a CA whose certificates it refuses. */
+        if (rc == RC_PERMISSION && mode == PUBLISHED_ADD && ++untrusted < n)
+            continue;
+        if (rc != RC_OK && worst.rc != RC_PERMISSION)
             worst = why;
     }
     if (m.changed)

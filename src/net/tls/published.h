@@ -18,6 +18,14 @@ MUST_USE enum rc published_read(const char *path, struct published **out, struct
 void published_write(const struct published *p, struct buf *out); /* appends PEM */
 void published_free(struct published *p);
 
+enum published_mode {
+    PUBLISHED_REPLACE,
+    /* The sender may not know all revocations. Whatever the numbers, a list is accepted and kept
+     * while no other revokes the same certificates, and a lower number is no error.
+     * Neither is an untrusted signature, if another of the lists has a trusted one. */
+    PUBLISHED_ADD
+};
+
 /* Merge the lists in the PEM text `offered` into *set. A list is accepted only if a CA in the file
  * opt->cacert has signed it, and its CRL number is higher than that of the CA's lists in *set and
  * in the file opt->clients.crl. It then replaces the CA's list in the set. Whatever its number, a
@@ -28,7 +36,8 @@ void published_free(struct published *p);
  * RC_PERMISSION for a missing or untrusted signature, or RC_EXISTS for a lower number. This
  * function reads files. */
 MUST_USE enum rc published_merge(struct published **set, struct slice offered,
-                                 const struct tls_options *opt, struct err *err);
+                                 const struct tls_options *opt, enum published_mode mode,
+                                 struct err *err);
 
 /* Apply a set to all handshakes from now on, in place of the previous set. The set is not borrowed.
  * Call tls_close_untrusted to apply it to open connections. */

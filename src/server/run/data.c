@@ -18,6 +18,7 @@
 #include "server/run/announce.h"
 #include "server/run/api_options.h"
 #include "server/run/conflict.h"
+#include "server/run/crl_offer.h"
 #include "server/run/inner.h"
 #include "server/run/report_exchange.h"
 
@@ -210,6 +211,12 @@ static const char *unhealthy_reason(void *arg)
                : NULL;
 }
 
+static void serve_crl_offer(void *arg, struct rpc_http_request *req)
+{
+    struct server *s = arg;
+    crl_offer_serve(&s->revocations, req);
+}
+
 static void make_api(struct server *s)
 {
     const struct conf *c = s->conf;
@@ -235,7 +242,10 @@ static void make_api(struct server *s)
                 .has_route = &s->peer_transport.has_route,
                 .jwt = s->jwt,
                 .random = os_random},
-        .web = {.more_metrics = write_metrics, .unhealthy_reason = unhealthy_reason, .arg = s}};
+        .web = {.more_metrics = write_metrics,
+                .unhealthy_reason = unhealthy_reason,
+                .serve_crl_offer = serve_crl_offer,
+                .arg = s}};
     api_options_from_conf(c, &opt);
     if (reconciling_is_on(&s->reconciling)) {
         opt.api.members_file = c->members_file;

@@ -5,6 +5,7 @@ lib = static_library(folder.underscorify(), files(
   'ca_feed.c',
   'cluster_log.c',
   'conflict.c',
+  'crl_offer.c',
   'data.c',
   'etcd_peers.c',
   'examiner.c',

@@ -5,7 +5,6 @@
 #include "core/base/metric.h"
 #include "core/os/atomic_file.h"
 #include "db/mvcc/range.h"
-#include "net/tls/published.h"
 #include "wire/kv_codec.h"
 #include "wire/mailbox.h"
 
@@ -76,8 +75,8 @@ static void merge(struct job *job)
     for (size_t i = f->values_n; i-- > 0;) {
         struct published *before = f->merged;
         f->err = (struct err){0};
-        f->err.rc =
-            published_merge(&f->merged, buf_slice(&f->values[i]), &f->config->opt.tls, &f->err);
+        f->err.rc = published_merge(&f->merged, buf_slice(&f->values[i]), &f->config->opt.tls,
+                                    f->mode, &f->err);
         if (before != f->merged && before != f->set)
             published_free(before);
     }
@@ -125,10 +124,8 @@ static void log_rejected(struct revocation_feed *f)
                  "effect", STR("the previous revocation list remains in use"));
 }
 
-static void on_merged(struct job *job)
+static void note_key_result(struct revocation_feed *f)
 {
-    struct revocation_feed *f = CONTAINER_OF(job, struct revocation_feed, job);
-    f->busy = false;
     f->untrusted = f->err.rc == RC_PERMISSION;
     /* The CRL may come from an unknown CA. Do not warn yet if a new list of trusted CAs is waiting
      * to be installed, because it may add that CA. */
@@ -137,6 +134,19 @@ static void on_merged(struct job *job)
         log_rejected(f);
     if (f->untrusted)
         schedule_retry(f);
+}
+
+static void on_merged(struct job *job)
+{
+    struct revocation_feed *f = CONTAINER_OF(job, struct revocation_feed, job);
+    f->busy = false;
+    if (f->mode == PUBLISHED_REPLACE) {
+        note_key_result(f);
+    } else if (f->offer_state == OFFER_MERGING) { /* otherwise another offer has arrived */
+        f->offer_state = OFFER_MERGED;
+        f->offer_err = f->err;
+    }
+    f->mode = PUBLISHED_REPLACE;
     while (f->values_n > 0)
         buf_fini(&f->values[--f->values_n]);
     if (f->merged == f->set) {
@@ -147,7 +157,16 @@ static void on_merged(struct job *job)
     f->set = f->merged;
     published_numbers(f->config->tls, log_number, &(struct update){f, use_set(f)});
     tls_config_check_expiry(f->config);
+    f->unsaved = true;
     submit(f, save, on_saved);
+}
+
+static void merge_offer(struct revocation_feed *f)
+{
+    f->offer_state = OFFER_MERGING;
+    f->mode = PUBLISHED_ADD;
+    buf_append_slice(&f->values[f->values_n++], buf_slice(&f->offer));
+    submit(f, merge, on_merged);
 }
 
 /* ---- Reading the keys ---- */
@@ -193,6 +212,10 @@ static uint64_t count_revisions(const struct revocation_feed *f)
  * revocation by deleting the CRL as soon as it appears. */
 static void check_feed(struct revocation_feed *f)
 {
+    if (f->offer_state == OFFER_WAITING) { /* first, because clients can keep changing the key */
+        merge_offer(f);
+        return;
+    }
     struct kv *kv = f->owner->kv;
     uint64_t history = count_revisions(f);
     unsigned steps = history == f->history ? 1 : REVOCATIONS_STEPS_MAX;
@@ -259,7 +282,7 @@ static void merge_copy(struct revocation_feed *f)
     AUTO(buf_fini) struct buf text = {0};
     struct published *stored = f->set;
     if (atomic_file_read(f->copy, &text, NULL) == RC_OK)
-        (void)!published_merge(&f->set, buf_slice(&text), &f->config->opt.tls, NULL);
+        (void)!published_merge(&f->set, buf_slice(&text), &f->config->opt.tls, PUBLISHED_ADD, NULL);
     if (f->set != stored)
         published_free(stored);
     /* Also replace a missing or damaged copy, because a member's sshd reads it. */
@@ -334,8 +357,10 @@ void revocations_pause(struct revocations *r)
     if (!r->kv)
         return;
     drain(r);
-    on_check(&r->check); /* process a CRL that has just arrived */
-    drain(r);
+    for (unsigned i = 0; i < 2; i++) { /* process an offer and a CRL that have just arrived */
+        on_check(&r->check);
+        drain(r);
+    }
     r->kv = NULL;
     timer_stop(r->env->timers, &r->check);
 }
@@ -349,11 +374,30 @@ void revocations_close(struct revocations *r)
         if (f->config)
             timer_stop(r->env->timers, &f->retry);
         published_free(f->set);
+        buf_fini(&f->offer);
         free(f->dir);
         free(f->file);
         free(f->copy);
     }
     *r = (struct revocations){0};
+}
+
+enum offer_progress revocations_offer(struct revocation_feed *f, struct slice pem, struct err *err)
+{
+    if (f->offer_state == OFFER_NONE || !slice_eq(pem, buf_slice(&f->offer))) {
+        buf_clear(&f->offer);
+        buf_append_slice(&f->offer, pem);
+        f->offer_state = OFFER_WAITING;
+    }
+    if (f->offer_state == OFFER_WAITING && !f->busy)
+        merge_offer(f);
+    if (f->offer_state != OFFER_MERGED)
+        return OFFER_VERIFYING;
+    if (f->offer_err.rc == RC_OK)
+        return !f->unsaved ? OFFER_STORED : f->save_failed ? OFFER_UNSTORED : OFFER_STORING;
+    f->offer_state = OFFER_NONE; /* verify it again next time, because the CA file may change */
+    err_set(err, f->offer_err.rc, "%s", f->offer_err.text);
+    return OFFER_REFUSED;
 }
 
 void revocations_rescan(struct revocations *r)

@@ -5,13 +5,15 @@
  * The keys are not trusted: a list counts only if a trusted CA has signed it and it is newer than
  * the list in use (net/tls/published.h). Accepted lists are stored in the data directory, so that
  * no later change of the keys can undo a revocation. Lists are verified and stored on a worker
- * thread. A list takes effect before it is stored, so a full disk does not delay a revocation. */
+ * thread. A list takes effect before it is stored, so a full disk does not delay a revocation.
+ * The CA's attendant also offers its lists directly (server/run/crl_offer.h). */
 #ifndef MOAT_SERVER_RUN_REVOCATIONS_H
 #define MOAT_SERVER_RUN_REVOCATIONS_H
 
 #include "core/env/log_limit.h"
 #include "daemon/listen/tls_config.h"
 #include "db/mvcc/kv.h"
+#include "net/tls/published.h"
 
 #define REVOCATIONS_DELAY_MS 50u /* from a write to any key until the lists' keys are checked */
 /* A list of an unknown CA is verified again after this time, because the CA file may be about to
@@ -41,10 +43,14 @@ struct revocation_feed {
     uint64_t logged;  /* hash of the last rejected value that was logged */
     struct log_bucket warnings;
     struct timer retry;
-    bool busy; /* the fields below belong to the worker */
+    struct buf offer; /* the lists that the attendant has last sent directly */
+    enum { OFFER_NONE, OFFER_WAITING, OFFER_MERGING, OFFER_MERGED } offer_state;
+    struct err offer_err; /* why the merged offer was rejected */
+    bool busy;            /* the fields below belong to the worker */
     struct job job;
     struct buf values[REVOCATIONS_VALUES_MAX]; /* newest first */
     size_t values_n;
+    enum published_mode mode; /* PUBLISHED_ADD if the value is an offer */
     struct published *merged; /* the new set, or `set` if no list was accepted */
     struct err err;           /* why the newest value was rejected, or the set was not stored */
 };
@@ -72,6 +78,11 @@ void revocations_turn(struct revocations *r);
 void revocations_pause(struct revocations *r);
 /* Wait until the accepted lists are stored. Call it before the TLS settings are closed. */
 void revocations_close(struct revocations *r);
+
+enum offer_progress { OFFER_REFUSED, OFFER_VERIFYING, OFFER_STORING, OFFER_UNSTORED, OFFER_STORED };
+/* Begin to apply lists that did not come through the key space. Repeat the call with the same text
+ * to learn the result. OFFER_REFUSED sets err. */
+enum offer_progress revocations_offer(struct revocation_feed *f, struct slice pem, struct err *err);
 
 /* Reload the TLS files that have changed, and verify the lists of unknown CAs again. */
 void revocations_rescan(struct revocations *r);

@@ -13,6 +13,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#define CRL_OFFER_BYTES_MAX (4u << 20) /* more than the two keys with published lists can hold */
+
 static const struct api *api_of(const struct web *w)
 {
     return w->api;
@@ -134,6 +136,15 @@ static void serve_report(void *arg, struct rpc_http_request *req)
         rpc_http_answer(req, &(struct rpc_http_reply){.status = 404});
 }
 
+static void serve_crl_offer(void *arg, struct rpc_http_request *req)
+{
+    const struct web *w = arg;
+    if (w->opt.serve_crl_offer)
+        w->opt.serve_crl_offer(w->opt.arg, req);
+    else
+        rpc_http_answer(req, &(struct rpc_http_reply){.status = 404});
+}
+
 static const struct rpc_route peer_routes[] = {
     {SERVER_BOOTSTRAP_PATH, serve_report, "POST"},
     {SERVER_REPORT_PATH, serve_report, "GET"},
@@ -162,6 +173,7 @@ const struct rpc_route web_routes[] = {
     HEALTH_ROUTES,
     {"/metrics", serve_metrics_to_users, .closed = v2_gate_closed},
     {"/debug/vars", serve_vars_to_users, .closed = v2_gate_closed},
+    {"/moat/revocations", serve_crl_offer, "POST", .body_max = CRL_OFFER_BYTES_MAX},
     {"/new", serve_v2, .body_max = V2_TOKEN_BODY_MAX, .closed = v2_gate_closed, .classic = true},
     {"/v2/", serve_v2, .body_max = V2_CALL_BODY_MAX, .closed = v2_gate_closed,
      .drained = v2_gate_drained, .classic = true},

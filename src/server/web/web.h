@@ -14,7 +14,9 @@ struct web_options {
     /* Return a moat-specific reason why /health must fail, or NULL if there is none. The callback
      * itself may be NULL. */
     const char *(*unhealthy_reason)(void *arg);
-    void *arg; /* first argument of both callbacks */
+    /* Answer the CA's attendant (wire/crl_offer.h). May be NULL. */
+    void (*serve_crl_offer)(void *arg, struct rpc_http_request *req);
+    void *arg; /* first argument of the three callbacks above */
     /* Answer the other servers of a members file (server/reconcile/report.h). May be NULL. */
     void (*serve_report)(void *report_arg, struct rpc_http_request *req);
     void *report_arg;

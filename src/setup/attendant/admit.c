@@ -455,7 +455,7 @@ static enum rc close_mailbox(struct turn *t, struct invitation *i)
     if (rc == RC_OK)
         rc = revoke_name(t, user);
     if (rc == RC_OK) /* whoever sees the invitation finished may rely on the revocation */
-        rc = publish_all(t);
+        rc = delivery_publish(t, NULL);
     if (rc == RC_OK)
         i->token = "";
     return rc;
@@ -505,7 +505,7 @@ static enum rc begin_visit(struct visit *v)
         v->i->cancelled = true; /* the file was edited */
         return RC_OK;
     }
-    /* The token's holder can write any amount of data to other keys of the mailbox. */
+    /* Users with rights on all keys can write any amount of data to other keys of the mailbox. */
     for (enum message_kind k = 0; k < MESSAGE_KINDS && rc == RC_OK; k++) {
         AUTO(mem_free_at) char *key = message_key(v->i->id, k);
         struct pb_range_response one = {0};

@@ -91,21 +91,32 @@ enum rc attendant_report_progress(struct attendant *a, struct err *err)
     return rc;
 }
 
-enum rc attendant_publish(struct attendant *a, struct err *err)
+/* `warning` is NULL if only a publication suffices. */
+static enum rc publish(struct attendant *a, struct err *warning, struct err *err)
 {
     struct turn t;
     enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
         rc = turn_connect(&t);
     if (rc == RC_OK)
-        rc = publish_all(&t);
-    if (rc == RC_OK)
+        rc = warning ? delivery_publish(&t, warning) : publish_all(&t);
+    if (rc == RC_OK && (!warning || a->delivery.reached < a->delivery.members))
         rc = crl_numbers_await(&t);
     if (rc == RC_OK && a->unsealed)
         rc = err_set(err, RC_NOT_FOUND,
                      "cannot update the sealed copy, because the key of its CA is gone. Run: moat "
                      "pki seal --recovery-key FILE");
     return turn_end(&t, rc);
+}
+
+enum rc attendant_publish(struct attendant *a, struct err *err)
+{
+    return publish(a, NULL, err);
+}
+
+enum rc attendant_publish_revocation(struct attendant *a, struct err *warning, struct err *err)
+{
+    return publish(a, warning, err);
 }
 
 /* The members are listed again under the lock, because another attendant may have changed them. */
@@ -128,6 +139,7 @@ static enum rc serve_invitations(struct turn *t)
 enum rc attendant_run_once(struct attendant *a, struct err *err)
 {
     struct turn t;
+    bool is_published = false;
     enum rc rc = turn_begin(&t, a, err);
     if (rc == RC_OK)
         rc = turn_connect(&t);
@@ -135,6 +147,7 @@ enum rc attendant_run_once(struct attendant *a, struct err *err)
         hub_members_attend(&t);
         rc = serve_invitations(&t);
         enum rc published = rc == RC_TIMEOUT || rc == RC_CANCELED ? rc : publish_all(&t);
+        is_published = published == RC_OK;
         published = published == RC_OK ? heartbeat_send(&t) : published;
         /* A client that keeps overwriting a published key must not hold up its own lock-out. */
         enum rc rotated =
@@ -144,6 +157,8 @@ enum rc attendant_run_once(struct attendant *a, struct err *err)
         published = published == RC_OK && a->opt.resident ? respond_all(&t) : published;
         rc = rc == RC_OK ? published : rc;
     }
+    if (a->opt.resident && rc != RC_CANCELED)
+        delivery_run(&t, is_published);
     rc = turn_end(&t, rc);
     enum rc reported = attendant_report_progress(a, err);
     return rc == RC_OK ? reported : rc;

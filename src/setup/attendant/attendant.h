@@ -75,6 +75,11 @@ MUST_USE enum rc attendant_report_progress(struct attendant *a, struct err *err)
 /* Only renew and publish revocation lists and certificates, and serve no invitation. */
 MUST_USE enum rc attendant_publish(struct attendant *a, struct err *err);
 
+/* The same after a revocation. If the cluster refuses the writes, it suffices that every member has
+ * received the revocation lists directly, and `warning` gets the refusal. */
+MUST_USE enum rc attendant_publish_revocation(struct attendant *a, struct err *warning,
+                                              struct err *err);
+
 /* Do everything that is due, once. A failure is returned, and not reported as an event. */
 MUST_USE enum rc attendant_run_once(struct attendant *a, struct err *err);
 

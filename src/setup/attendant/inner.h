@@ -20,6 +20,16 @@
 
 /* ---- turn.c ---- */
 
+struct delivery {       /* the last attempt of delivery.c */
+    uint64_t lists;     /* a hash of the revocation lists that were sent */
+    uint64_t due_ns;    /* when the same lists are sent again */
+    size_t members;     /* 0 if there was no attempt */
+    size_t reached;     /* the members that use the lists */
+    bool complete;      /* every member has stored the lists */
+    bool unstored;      /* a member could not write the lists to its disk */
+    struct err missing; /* why the first other member does not use them */
+};
+
 struct attendant {
     struct attendant_options opt;
     struct blocking_loop loop;
@@ -52,6 +62,7 @@ struct attendant {
     uint64_t hubs_seen; /* a hash of the members and the hubs' clients at the last update */
     uint64_t hubs_due_ns;
     struct backoff hubs_backoff;
+    struct delivery delivery;
     size_t voters;
     size_t learners;
     struct invitations known;            /* as last reported */
@@ -74,6 +85,8 @@ struct turn {
     struct pb_member_list_response members;
     int lock_fd; /* -1 unless the turn holds the attendants' lock */
     struct invitations list;
+    /* publish_all has compared the directory with the cluster's keys, but could not write them. */
+    bool writes_refused;
 };
 
 /* Call turn_end afterwards, even on failure. */
@@ -149,6 +162,17 @@ enum rc copies_check_current(struct turn *t, struct err *err);
 bool crl_numbers_are_known(struct turn *t);
 /* Give each voter a second to apply the lists. Doctor reports a member that stays behind. */
 MUST_USE enum rc crl_numbers_await(struct turn *t);
+
+/* ---- delivery.c ---- */
+
+/* Send the revocation lists to the members, if the lists have changed or a retry is due. Call this
+ * after an attempt to publish them, because that attempt updates an older copy of the directory. */
+void delivery_run(struct turn *t, bool published);
+/* Set err to how far the unpublished lists are in effect, and return unpublished->rc. */
+enum rc delivery_explain(struct turn *t, const struct err *unpublished, struct err *err);
+/* Call publish_all and delivery_run. This also succeeds if the cluster refuses the writes but every
+ * member uses the lists; `warning`, which may be NULL, then gets the refusal. */
+MUST_USE enum rc delivery_publish(struct turn *t, struct err *warning);
 
 /* ---- hub_members.c ---- */
 

@@ -4,6 +4,7 @@ lib = static_library(folder.underscorify(), files(
   'change_names.c',
   'copies.c',
   'crl_numbers.c',
+  'delivery.c',
   'heartbeat.c',
   'hub_members.c',
   'invitation.c',

@@ -295,8 +295,10 @@ static enum rc publish_once(struct turn *t, bool *changed)
                      : calls_explain(&t->calls, rc, "read the published certificates", t->err);
     if (rc == RC_OK)
         rc = plan(t, &keys, &seal, &changes);
-    if (rc == RC_OK) /* first, because a new CA may have signed the other changes */
-        rc = seal_publish(t, &seal, changed);
+    t->writes_refused = false;
+    if (rc != RC_OK)
+        return rc;
+    rc = seal_publish(t, &seal, changed); /* first, because a new CA may have signed the rest */
     for (size_t at = 0; at < changes.n && rc == RC_OK; at += sizeof(struct change)) {
         struct change c;
         bool written = true;
@@ -305,7 +307,9 @@ static enum rc publish_once(struct turn *t, bool *changed)
         complete = complete && written;
     }
     *changed = *changed || changes.n > 0;
-    return rc == RC_OK && !complete ? RC_AGAIN : rc;
+    rc = rc == RC_OK && !complete ? RC_AGAIN : rc;
+    t->writes_refused = rc != RC_OK && rc != RC_TIMEOUT && rc != RC_CANCELED;
+    return rc;
 }
 
 /* One range covers the sealed copy and the certificates, but not the heartbeat. */
@@ -333,6 +337,7 @@ enum rc publish_all(struct turn *t)
 {
     AUTO(buf_fini) struct buf state = {0};
     bool changed = false;
+    t->writes_refused = false;
     enum rc rc = describe_state(t, &state);
     if (rc != RC_OK || slice_eq(buf_slice(&state), buf_slice(&t->a->published)))
         return rc;

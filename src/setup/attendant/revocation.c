@@ -187,8 +187,9 @@ static void check_published(struct turn *t, struct revocation *d, struct slice p
     }
 }
 
-/* No failure here holds up the revocation of what the directory knows. */
-static void prepare(struct turn *t, struct revocation *d)
+/* No failure here holds up the revocation of what the directory knows. `unread` is set if the
+ * directory could not be compared with the cluster. */
+static void prepare(struct turn *t, struct revocation *d, struct err *unread)
 {
     const char *key = turn_printf(t, MAILBOX_CERT_PREFIX "%s", d->name ? d->name : "");
     struct pb_range_response published = {0};
@@ -201,14 +202,15 @@ static void prepare(struct turn *t, struct revocation *d)
                            "read the published certificates", &why);
     if (rc == RC_OK)
         rc = publish_all(t);
+    rc = t->writes_refused ? RC_OK : rc; /* the members then get the lists directly */
     if (rc != RC_OK)
-        err_set(&d->incomplete, rc, "the revocation is not in effect in the cluster yet: %s",
-                why.text);
+        err_set(unread, rc, "%s", why.text);
     else if (d->name)
         check_published(t, d, calls_find(&published, key).value);
     /* Members accept a revoked key from a list with any number, so --machine needs no check. */
     if (rc == RC_OK && !d->machine)
         (void)copies_check_current(t, &d->incomplete);
+    why = (struct err){0};
     rc = turn_lock(t, true);
     if (rc != RC_OK)
         err_set(&d->incomplete, rc, "an invitation for %s may still be open: %s",
@@ -220,13 +222,20 @@ enum rc revocation_run(const struct attendant_options *opt, struct revocation *d
 {
     struct attendant *a = NULL;
     struct turn t;
+    struct err unread = {0};
     enum rc rc = attendant_new(opt, &a, err);
     if (rc != RC_OK)
         return rc;
     rc = turn_begin(&t, a, err);
     if (rc == RC_OK) {
-        prepare(&t, d);
+        prepare(&t, d, &unread);
         rc = revocation_run_in_turn(&t, d);
+    }
+    if (unread.rc != RC_OK) {
+        if (rc == RC_OK)
+            delivery_run(&t, false);
+        d->incomplete = (struct err){0};
+        delivery_explain(&t, &unread, &d->incomplete);
     }
     for (size_t k = 0; k < t.list.n && rc == RC_OK && d->incomplete.rc == RC_OK; k++)
         if (t.list.v[k].cancelled && (rc = turn_list_members(&t)) == RC_OK)

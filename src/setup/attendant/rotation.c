@@ -107,6 +107,18 @@ static enum rc apply_options(struct turn *t, const struct rotation_options *opt,
     return rc == RC_OK ? rotation_file_write(t, &ca, f, changed) : rc;
 }
 
+/* Clients fetch their new certificates from the cluster's keys, so a rotation must write them. */
+static enum rc explain_stalled(const struct attendant *a, enum rc rc, const struct err *why,
+                               struct err *err)
+{
+    if (rc == RC_TIMEOUT || rc == RC_CANCELED || a->superseded)
+        return err_set(err, rc, "%s", why->text);
+    return err_set(err, rc,
+                   "the rotation cannot continue: %.320s. If a client causes this, first run `moat "
+                   "pki revoke NAME`. Repeat this command when the cause is fixed",
+                   why->text);
+}
+
 static enum rc drive(struct attendant *a, struct err *err)
 {
     static const char *const news[] = {
@@ -133,7 +145,7 @@ static enum rc drive(struct attendant *a, struct err *err)
             grace_left_s > (f.force ? -ROTATION_EXTRA_S : 0))
             deadline_ns = blocking_deadline(PATIENCE_MS);
         if (blocking_now_ns() >= deadline_ns || grace_left_s > PATIENCE_MS / 1000)
-            return rc == RC_OK ? rc : err_set(err, rc, "%s", why.text);
+            return rc == RC_OK ? rc : explain_stalled(a, rc, &why, err);
         (void)!calls_pause(&a->loop, blocking_deadline(POLL_MS));
     }
 }

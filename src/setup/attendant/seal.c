@@ -66,7 +66,8 @@ enum rc seal_check_holder(struct turn *t)
 {
     struct pb_range_response keys = {0};
     struct trust_bundle own;
-    enum rc rc = calls_get_prefix(&t->calls, MAILBOX_TRUST, false, &keys);
+    enum rc rc = calls_run(&t->calls, METHOD_RANGE,
+                           &(struct pb_range_request){.key = SLICE_LIT(MAILBOX_TRUST)}, &keys);
     return rc == RC_OK ? check_bundle(t, calls_find(&keys, MAILBOX_TRUST).value, &own)
                        : calls_explain(&t->calls, rc, "read " MAILBOX_TRUST, t->err);
 }

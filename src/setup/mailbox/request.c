@@ -99,6 +99,11 @@ static enum rc call(struct exchange *x, enum wire_method_id method, const void *
                        "this machine from there "
                        "with: moat invite --user NAME --root",
                        x->p->settings.user);
+    if (rc == RC_INVALID) /* for example, the quota is full */
+        return err_set(x->err, rc,
+                       "cannot send the request to the CA through the cluster (%.300s): run the "
+                       "command where the CA is",
+                       calls_failure(calls).text);
     return err_set(x->err, rc, "cannot reach the CA through the cluster (%s): run `moat doctor`",
                    *calls->lost.text ? calls->lost.text : calls_failure(calls).text);
 }
@@ -141,7 +146,8 @@ static enum rc await_answer(struct exchange *x, bool slow, struct request_answer
                        key, x->p->servers);
     return err_set(x->err, RC_TIMEOUT,
                    "the CA's attendant does not answer. On the CA's machine, start moat-ca.service "
-                   "or `moat pki attend`, and upgrade moat if it is older there. "
+                   "or `moat pki attend`, and upgrade moat if it is older there. An urgent "
+                   "revocation works there without the attendant. "
                    "If that machine is lost, run on a member: moat pki recover "
                    "--recovery-key FILE");
 }

@@ -250,7 +250,7 @@ static void revoke_self(struct leaving *c, const struct attendant_options *opt)
         return;
     if (why.rc != RC_OK || revocation_run(opt, &d, &why) != RC_OK ||
         attendant_new(opt, &attendant, &why) != RC_OK ||
-        attendant_publish(attendant, &why) != RC_OK)
+        attendant_publish_revocation(attendant, &(struct err){0}, &why) != RC_OK)
         setup_say("Warning: the revocation of %s is pending: %s", d.name, why.text);
     else if (d.incomplete.rc != RC_OK)
         setup_say("Warning: %s. Then run: moat pki revoke %s", d.incomplete.text, d.name);
