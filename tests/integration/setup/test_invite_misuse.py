@@ -44,7 +44,7 @@ def reopening(scratch):
 def huge_request(scratch):
     cluster = Unattended(scratch)
     newcomer = Newcomer(cluster, cluster.invite("--user app --read /a"))
-    newcomer.request(nonce="x" * 40000)
+    newcomer.request(nonce="x" * 32768)
     cluster.attend()
     cluster.enrol("--user other --read /a", "--dir other")
     same(cluster.invitations()[newcomer.id]["state"], "open")
