@@ -357,7 +357,7 @@ def over_ssh(scratch):
     site = with_client(scratch, *MEMBERS)
     site.only_port_22()
     site.sh("two", "echo 'quota-backend-bytes: 16777216' >>/etc/moat/moat.yaml && systemctl restart moat")
-    eventually(site, "two", "head -c 1000000 /dev/zero | moat ctl --endpoints https://127.0.0.1:2379 put big; "
+    eventually(site, "two", "for n in 1 2 3 4 5 6; do head -c 1400000 /dev/zero | moat ctl put big; done; "
                             "moat ctl alarm list | grep NOSPACE")
     site.sh("app", "moat ctl get a")
     has(site.sh("one", "moat pki revoke app 2>&1"), "all members have received the revocation lists directly")
