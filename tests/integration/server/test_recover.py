@@ -236,7 +236,7 @@ def foreign_path(scratch):
     recover("report", "--data-dir", link, before=["env", f"SUDO_UID={other}"])
 
 
-@test("the data's owner gets one line of root's input, and works on a copy in a directory that is closed to it")
+@test("the data's owner gets one line of root's input, and works on a copy below a closed directory")
 def as_owner(scratch):
     if os.geteuid() != 0:
         raise LeftOut("needs root")
@@ -246,7 +246,8 @@ def as_owner(scratch):
     closed = scratch.sub("closed")
     os.mkdir(closed, 0o700)
     shutil.copytree(cluster.members[0].data, closed + "/copy")
-    script = 'cd "$0" && chown -R 4321 copy && printf "yes\\nrest" | { "$1" recover take --data-dir copy && cat; }'
+    script = 'cd "$0" && chown -R 4321 copy && '
+    script += 'printf "yes\\nrest" | { "$1" recover take --data-dir copy && cat; }'
     status, out, said = run(["sh", "-c", script, closed, MOAT])
     same(status, 0, said)
     has(said.decode(), "Continue (yes/no)?")

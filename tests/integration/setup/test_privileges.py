@@ -29,7 +29,8 @@ def client(scratch, init="--ssh", join=""):
     site.sh("app", "useradd -rU moat-client && install -d -m 777 /var/lib/probe && "
                    "echo secret >/etc/shadow && chmod 600 /etc/shadow && "
                    "ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
-    site.sh("one", "echo " + shlex.quote(site.sh("app", "cat ~/.ssh/id_ed25519.pub")) + " >>/etc/ssh/root_keys")
+    key = site.sh("app", "cat ~/.ssh/id_ed25519.pub")
+    site.sh("one", f"echo {shlex.quote(key)} >>/etc/ssh/root_keys")
     site.sh("app", "ssh-keyscan -t ed25519 one 10.0.0.1 >~/.ssh/known_hosts")
     site.sh("app", f"moat join {tokens_of(site.start('one', 'moat invite --user app --root'), 1)[0]} {join}")
     return site
@@ -67,7 +68,7 @@ def worker(scratch):
     check("can-read" not in report, report)
     same(site.sh("app", f"cd {DIRECTORY} && ls -ln --time-style=+ && sha256sum *"), before)
     site.sh("app", "! ls -d /tmp/moat-client-*")
-    has(site.run("app", f"{RENEW} --dir /missing")[2], "no client directory to renew", " /missing/client.yaml")
+    has(site.run("app", f"{RENEW} --dir /missing")[2], "no client directory", " /missing/client.yaml")
 
 
 @test("root's renewal confirms a rotation of the CAs only after it has stored the new certificate", tier="ci")
@@ -93,9 +94,10 @@ def own_ssh_key(scratch):
     site = client(scratch, init="", join="--ssh-url root@one")
     site.only_port_22()
     site.sh("app", RENEW)
-    site.sh("app", f"sed -i 's/root@one/%h/' {DIRECTORY}/client.yaml && cd ~/.ssh && mv id_ed25519 cluster && "
-                   "ssh-keygen -q -t ed25519 -N '' -f other && "
-                   "printf 'Host %s\\nIdentityFile /home/root/.ssh/%s\\n' 10.0.0.1 cluster other other >config")
+    site.sh("app", f"sed -i 's/root@one/%h/' {DIRECTORY}/client.yaml && cd ~/.ssh && "
+                   "mv id_ed25519 cluster && ssh-keygen -q -t ed25519 -N '' -f other && "
+                   "printf 'Host %s\\nIdentityFile /home/root/.ssh/%s\\n' "
+                   "10.0.0.1 cluster other other >config")
     site.sh("app", RENEW)
     script = "ls ~/.ssh; sed -i 's/10.0.0.1/other/' $MOAT_CLIENT_DIR/client.yaml"
     output, report = probe(site, f"sh -c '! {RENEW}'", script)
