@@ -29,7 +29,8 @@ MUST_USE enum rc ca_revoke_serial(struct ca_dir *a, const char *serial, bool for
                                   struct err *err);
 
 /* Return whether a CRL must list the certificate. Its expiry is no reason to omit it, because this
- * machine's clock may be wrong. Tokens are the exception: their users are deleted. */
+ * machine's clock may be wrong. Tokens are an exception, because their users are deleted. So are
+ * the entries of pki/ca/logins.h. */
 bool ca_must_list(const struct ca_dir *a, const struct issued *i);
 
 /* Verify that the CA's CRL file exists and is the latest CRL according to the CA's record file. */

@@ -94,8 +94,9 @@ static const char revocation_check[] =
     "fi\n"
     "if [ ${#key} = 24 ] && [ ${#nonce} = 24 ] &&\n"
     "    grep -ahsxE -D skip '([A-Za-z0-9+/=]{4})+' published-*-crl.pem crl.pem members-crl.pem |\n"
-    "    tr = A | base64 -d | hex |\n"
-    "    grep -qiF -e " SSH_REVOKED_KEY_HEX "$key -e " SSH_REVOKED_SERIAL_HEX "$nonce; then\n"
+    "    tr '=' A | base64 -d | hex |\n"
+    "    grep -qiF -e " SSH_REVOKED_KEY_HEX "\"$key\" -e " SSH_REVOKED_SERIAL_HEX
+    "\"$nonce\"; then\n"
     "    [ -z \"$query\" ] || echo \"restrict ssh-ed25519 $1\"\n"
     "    exit 0\n"
     "fi\n";

@@ -11,12 +11,13 @@ from ssh_site import HEALTH, MEMBERS, eventually, refused, token, with_client
 
 CLIENT = ".config/moat"
 LISTS = "/etc/moat/pki/*crl.pem"
+SSH_OPTIONS = "-S none -o StrictHostKeyChecking=no -o KexAlgorithms=curve25519-sha256"
 
 
 def admits(site, member, host, directory):
     """Log in with OpenSSH's client. The account has no sessions, so ssh exits afterwards."""
-    log = site.run(host, "ssh -v -S none -o StrictHostKeyChecking=no -o KexAlgorithms=curve25519-sha256 "
-                         f"-i {directory}/key.pem moat-forward@{site.address(member)} true")[2]
+    log = site.run(host, f"ssh -v {SSH_OPTIONS} -i {directory}/key.pem "
+                         f"moat-forward@{site.address(member)} true")[2]
     check("Authenticated to" in log or "Permission denied" in log, log)
     return "Authenticated to" in log
 
@@ -52,13 +53,13 @@ def sshd_findings(site, host):
 def machines(scratch):
     site = with_client(scratch, *MEMBERS)
     site.sh("app", f"moat join {token(site, '--user other --root')} --dir other")
-    site.sh("app", f"cp -r {CLIENT} before-renewal")
+    site.sh("app", f"cp -r {CLIENT} older")
     site.sh("one", "moat pki renew app")
-    eventually(site, "app", f"moat join --renew && ! cmp {CLIENT}/cert.pem before-renewal/cert.pem")
-    check(admits(site, "two", "app", "before-renewal"), "the older certificate is refused too early")
+    eventually(site, "app", f"moat join --renew && ! cmp {CLIENT}/cert.pem older/cert.pem")
+    check(admits(site, "two", "app", "older"), "the older certificate is refused too early")
 
     site.sh("one", "moat pki revoke app")
-    for directory in (CLIENT, "before-renewal"):
+    for directory in (CLIENT, "older"):
         await_refusal(site, MEMBERS, "app", directory)
     refused(site, "app", "moat ctl get a", "has been revoked")
     has(site.run("app", "moat doctor")[1], "link-refused", "revoked certificate")
@@ -73,7 +74,7 @@ def machines(scratch):
     site.switch_off("three")
     members = json.loads(site.sh("one", "moat ctl member list -w json"))["members"]
     site.sh("one", f"moat ctl member remove {next(m['ID'] for m in members if m['name'] == 'three'):x}")
-    wait_for(lambda: "because the member three was removed" in site.log("one").split("as a learner")[-1],
+    wait_for(lambda: "because the member three was removed" in site.log("one").rpartition("as a learner")[2],
              WAIT_S, "the revocation")
     site.boot("three")
     for directory in ("/etc/moat/pki", "/etc/moat/client"):
@@ -98,6 +99,28 @@ def tokens(scratch):
     site.sh("app", f"moat join {valid['token']} --dir valid")
     check("7373683A" not in site.sh("one", "moat pki list --all"), "an SSH entry is listed as a certificate")
     same(site.run("one", "moat doctor")[0], 0, site.run("one", "moat doctor")[1])
+
+
+@test("sshd refuses a member whose join was cancelled, and TLS refuses it in an open connection", tier="ci")
+def undone_join(scratch):
+    site = Site(scratch, "one", "two", separate=True)
+    form(site, "one", options="--ssh")
+    invitation = invite(site, "--member --standby")
+    site.sh("two", "nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
+                   f"add rule ip cut in ip saddr {site.address('one')} tcp dport 22 drop'")
+    site.start("two", f"moat join {invitation['token']}").logs("is catching up")
+    site.sh("two", "cp -r /etc/moat/pki /etc/moat/client .")
+    tunnel = site.start("two", f"ssh -vN {SSH_OPTIONS} -i client/key.pem -L 12379:127.0.0.1:2379 "
+                               f"moat-forward@{site.address('one')}").logs("Entering interactive session")
+    request = ("curl -sS --cacert client/servers.pem --cert client/cert.pem --key client/key.pem "
+               f"--connect-to ::127.0.0.1:12379 https://{site.address('one')}:2379/version")
+    site.sh("two", request)
+
+    site.sh("one", f"moat invite --cancel {invitation['id']}")
+    for directory in ("pki", "client"):
+        await_refusal(site, ["one"], "two", directory)
+    refused(site, "two", request)
+    check(tunnel.alive(), "the open connection has ended")
 
 
 @test("missing, empty, unreadable or damaged revocation lists lock nobody out of sshd", tier="ci")
@@ -143,7 +166,8 @@ def upgrade(scratch):
     eventually(site, "app", "moat ctl put a 1")
     check(admits(site, "one", "app", "early"), "the old drop-in no longer works as before")
     (finding,) = sshd_findings(site, "one")
-    same((finding["id"], finding["severity"], finding["fix"]), ("sshd-outdated", "warning", "moat join --ssh"))
+    same((finding["id"], finding["severity"], finding["fix"]),
+         ("sshd-outdated", "warning", "moat join --ssh"))
 
     site.sh("one", finding["fix"])
     same(sshd_findings(site, "one"), [])

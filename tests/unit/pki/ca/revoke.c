@@ -178,6 +178,18 @@ static void a_member_is_on_the_list_of_its_own_ca(void **state)
     ca_close(&a);
 }
 
+static void the_entry_of_an_ssh_certificate_is_listed_until_that_expires(void **state)
+{
+    const struct ca_dir a = {.now_s = 1000};
+    struct issued entry = {.serial = "7373683A000102030405060708090A0B", .revoked_s = 1};
+    (void)state;
+    assert_true(ca_must_list(&a, &entry)); /* from another copy's list, which has no expiry */
+    entry.until_s = 1001;
+    assert_true(ca_must_list(&a, &entry));
+    entry.until_s = 1000;
+    assert_false(ca_must_list(&a, &entry));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +199,7 @@ int main(void)
         LAB_TEST(files_that_cannot_be_written_hold_up_no_revocation),
         LAB_TEST(a_list_is_renewed_when_half_its_life_is_over),
         LAB_TEST(a_member_is_on_the_list_of_its_own_ca),
+        cmocka_unit_test(the_entry_of_an_ssh_certificate_is_listed_until_that_expires),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
