@@ -82,7 +82,10 @@ def serves(scratch, version):
         same(re.findall(r"127\.0\.0\.1:(\d+)", " ".join(reached)), ports, key)
 
     report = json.loads(lab.run(f"moat doctor --config-file {MEMBER}/moat.yaml -w json")[1])
-    same([found for found in report["findings"] if found["id"].startswith("ssh")], [])
+    findings = [(found["id"], found["severity"]) for found in report["findings"]
+                if found["id"].startswith("ssh")]
+    checks_revocations = "keys.sh %k" in lab.sh("cat /etc/ssh/sshd_config.d/00-moat-forward.conf")
+    same(findings, [] if checks_revocations else [("sshd-outdated", "warning")])
 
 
 def is_removed(version):
