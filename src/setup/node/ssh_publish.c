@@ -17,7 +17,9 @@
 #include "ssh/client/bastion.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
-#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 6 minutes."
+/* A member does not end its pause for a restart so soon after a refusal (ssh/client/retry.c). */
+#define RESTART_DELAY_S 15u
+#define WAIT_NOTE       "Members and clients that sshd has refused will log in again within 6 minutes."
 
 struct publishing {
     struct node *n;
@@ -284,12 +286,18 @@ static bool forget_failure(struct node *n)
 static enum rc finish_without_quorum(struct publishing *p, bool restart)
 {
     struct node *n = p->n;
-    if (restart && service_restart(&n->server) != RC_OK)
-        return p->s->err.rc;
     setup_say("sshd on %s admits the members, and its host key is already published.",
               n->plan.name);
+    if (restart) {
+        setup_say("%s has no quorum. Its server restarts in %u s, unless the quorum returns.",
+                  n->plan.name, RESTART_DELAY_S);
+        setup_sleep_ms(RESTART_DELAY_S * 1000);
+        restart = try_member(p, membership_local_url(n)) != RC_OK;
+    }
+    if (restart && service_restart(&n->server) != RC_OK)
+        return p->s->err.rc;
     if (restart)
-        setup_say("Restarted the server, which had no quorum, so that the members reconnect now.");
+        setup_say("Restarted the server, so that the members reconnect now.");
     else
         setup_say(WAIT_NOTE);
     setup_say("If the quorum does not return, run `moat doctor` on each other member.");
