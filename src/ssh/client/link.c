@@ -12,6 +12,7 @@
 #include "net/stream/proxy_connect.h"
 #include "ssh/client/direct.h"
 #include "ssh/client/hostkey.h"
+#include "ssh/client/link_end.h"
 #include "ssh/config/shell.h"
 #include "ssh/proto/client.h"
 #include "ssh/proto/request.h"
@@ -322,40 +323,11 @@ static char *with_keys(const struct link *l, enum rc rc, char *why)
     return (char *)text.p;
 }
 
-/* Describe why a session ended, with the same wording as ssh. */
 static char *in_words(const struct link *l, enum rc rc, const char *why)
 {
-    const char *name = l->addr.name;
-    unsigned port = l->addr.port;
-    const char *detail = strstr(why, ": ");
-    bool greeted = *ssh_session_facts(l->session)->version;
-    if (rc == RC_PERMISSION)
-        return mem_printf("%s@%s: %s.", l->opt.host->user, name, why);
-    if (rc == RC_UNSUPPORTED)
-        return mem_printf("Unable to negotiate with %s port %u: %s", name, port, why);
-    if (rc == RC_END && detail)
-        return mem_printf("Received disconnect from %s port %u:%s", name, port, detail + 2);
-    if (rc == RC_TIMEOUT)
-        return mem_printf("Timeout, server %s not responding.", name);
-    if (rc != RC_CLOSED || detail)
-        return mem_printf("Connection to %s port %u: %s", name, port, why);
-    if (l->ready)
-        return mem_printf("Connection to %s closed by remote host.", name);
-    if (greeted)
-        return mem_printf("Connection closed by %s port %u", name, port);
-    if (l->opt.host->proxy_command)
-        return mem_printf("kex_exchange_identification: %s\n"
-                          "The ProxyCommand for %s exited.",
-                          why, name);
-    return mem_printf("kex_exchange_identification: %s\nConnection closed by %s port %u", why, name,
-                      port);
-}
-
-/* Report whether the login was denied. At MaxAuthTries, sshd disconnects as for a protocol error,
- * so only the message text identifies that case. */
-static bool is_denial(enum rc rc, const char *why)
-{
-    return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
+    const struct link_end end = {l->opt.host, &l->addr,
+                                 *ssh_session_facts(l->session)->version != '\0', l->ready};
+    return link_end_describe(&end, rc, why);
 }
 
 /* Report whether sshd has closed the connection instead of answering a signed login request. sshd
@@ -372,7 +344,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     if (l->conn && (rc == RC_TIMEOUT || l->rc == RC_TIMEOUT))
         io_conn_abort(l->conn);
     note_greeting(l);
-    bool is_refused = l->offer && (is_denial(rc, why) || is_closed_on_login(l, rc));
+    bool is_refused = l->offer && (link_end_is_denial(rc, why) || is_closed_on_login(l, rc));
     if (is_refused)
         l->outcome.result = SSH_ATTEMPT_REFUSED;
     if (is_refused && rc == RC_CLOSED)

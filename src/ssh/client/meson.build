@@ -15,6 +15,7 @@ lib = static_library(folder.underscorify(), files(
   'hostkey_update.c',
   'keyring.c',
   'link.c',
+  'link_end.c',
   'pause.c',
   'pin.c',
   'program.c',
