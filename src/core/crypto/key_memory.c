@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 /* Total size and minimum allocation of OpenSSL's secure heap; both must be powers of two. Each
- * private key, with its intermediate values, needs a few KiB. */
-#define KEYS_BYTES (256u << 10)
+ * private key, with its intermediate values, needs a few KiB. Each TLS connection keeps two pieces
+ * for its key exchange, so this size suffices for 60,000 connections. It is within Linux's default
+ * limit for locked memory, and only the pages in use count as resident. */
+#define KEYS_BYTES (4u << 20)
 #define KEYS_PIECE 32u
 
 /* Every encoded key fits. The buffers for TLS records are larger, and are freed too often to be

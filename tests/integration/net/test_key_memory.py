@@ -22,7 +22,7 @@ def is_guarded(process, key_file):
     pem = Path(key_file).read_bytes().split(b"\n")[1][-16:]  # this part encodes the number
     wait_for(lambda: places(process, number[::-1]), WAIT_S, f"the key in {process.args}")
     wanted = {"dd"}  # madvise(MADV_DONTDUMP)
-    if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] >= 1 << 20:
+    if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] >= 8 << 20:
         wanted.add("lo")  # mlock
     for encoding, secret in ("OpenSSL's number", number[::-1]), ("DER", number), ("PEM", pem):
         # A command that is reading the file at this moment has a copy for a short time.

@@ -577,5 +577,5 @@ def guarded(scratch):
     check(found, "the key is not where it was looked for")
     for flags in found:
         check("dd" in flags, flags)  # madvise(MADV_DONTDUMP)
-        if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] >= 1 << 20:
+        if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] >= 8 << 20:
             check("lo" in flags, flags)  # mlock

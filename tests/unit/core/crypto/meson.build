@@ -2,6 +2,7 @@ foreach name : [
   'digest',
   'jwt',
   'jwt_key',
+  'key_memory',
   'pem_text',
   'x509',
 ]
