@@ -9,7 +9,7 @@
 #
 # The job prints the times of recovery. They depend on the load, so only a much longer time is a failure.
 . tests/deb/defended.sh
-all_steps="defences,commands,doctor,failover,reboots,late-sshd,power-cut,lists,drop-in,revoked
+all_steps="defences,commands,doctor,failover,reboots,late-sshd,power-cut,drop-in,revoked,published-lists,lists
     absence allow-users,pam-access"
 longest=${MOAT_WEEK_MINUTES:-1}
 local_port=12379
@@ -50,7 +50,8 @@ title_of()
     reboots) echo "the members reboot one after another, and sshd starts 10 s late" ;;
     late-sshd) echo "a member reboots, and sshd starts $(minutes 5) min late" ;;
     power-cut) echo "all machines lose power" ;;
-    lists) echo "all machines lose power, and the revocation lists are missing, empty or damaged" ;;
+    published-lists) echo "after a power cut, the published revocation lists are missing, empty or damaged" ;;
+    lists) echo "after a power cut, all revocation lists are missing, empty or damaged" ;;
     absence) echo "a member is away for $(minutes 60) min" ;;
     drop-in) echo "a deleted drop-in file is reported, and doctor's command restores it" ;;
     allow-users) echo "AllowUsers excludes moat's account on all members for $(minutes 11) min" ;;
@@ -191,10 +192,16 @@ step_defences()
 {
     for _ in 1 2 3 4 5; do ssh_to etcd-1 app -b $stranger; done
     says "Connection refused" ssh_to etcd-1 app -b $stranger
-    for _ in 1 2 3 4 5; do ssh_to etcd-2 app -b $stranger -l nobody & done
-    wait
-    soon says "$stranger/32: activating ipv4 penalty" on etcd-2 journalctl -u ssh
+    soon stranger_is_penalized
     within 240 stranger_is_banned
+}
+
+# On loopback, ufw does not reject the logins before sshd does.
+stranger_is_penalized()
+{
+    for _ in 1 2 3 4 5; do ssh_to etcd-2 etcd-2 -b 127.0.0.2 -l nobody & done
+    wait
+    on etcd-2 journalctl -u ssh | grep 'drop connection .*127.0.0.2.* penalty'
 }
 
 stranger_is_banned()
@@ -211,11 +218,17 @@ step_commands()
     done
 }
 
+# Each run logs in to the other members, so doctor may reach ufw's limit and warn about it.
 step_doctor()
 {
     for host in $machines; do
-        for _ in $(seq 10); do says "No problems found" on "$host" moat doctor; done
+        for _ in $(seq 10); do
+            on "$host" moat doctor >"$work/said" 2>&1 || true
+            grep -E '^(No problems found|Found 0 errors)' "$work/said" || not cat "$work/said"
+        done
     done
+    sleep 31
+    for host in $machines; do says "No problems found" on "$host" moat doctor; done
 }
 
 step_failover()
@@ -287,67 +300,94 @@ restore_power()
     figure "from the return of power until a quorum, with sshd 10 s late" "$start" "$(now)" 45
 }
 
+step_published_lists()
+{
+    lose_lists 'published-*-crl.pem'
+}
+
 step_lists()
+{
+    lose_lists '*crl.pem'
+}
+
+# lose_lists PATTERN - a power cut damages these files in the members' pki directories.
+lose_lists()
 {
     # shellcheck disable=SC2086 # a list of words
     cut_power $machines
-    revocation_lists etcd-1 | xargs rm
-    revocation_lists etcd-2 | xargs truncate --size 0
-    revocation_lists etcd-3 | xargs shred --exact --iterations 1
+    on_lists etcd-1 "$1" rm
+    on_lists etcd-2 "$1" truncate --size 0
+    on_lists etcd-3 "$1" shred --exact --iterations 1
     restore_power
-    for host in $members; do within 300 on "$host" sh -c 'sleep 8; moat doctor'; done
 }
 
-revocation_lists()
+# on_lists MEMBER PATTERN COMMAND... - the command fails if no file matches.
+on_lists()
 {
-    find "$work/$1/etc/moat/pki" -type f -name '*crl.pem'
+    directory=$work/$1/etc/moat/pki pattern=$2
+    shift 2
+    find "$directory" -name "$pattern" -print0 | xargs -0 "$@"
 }
 
 step_drop_in()
 {
+    start=$(now)
     on etcd-2 rm /etc/ssh/sshd_config.d/00-moat-forward.conf
     on etcd-2 systemctl reload ssh
-    await_report etcd-2
-    on etcd-1 systemctl restart moat
-    endure 2 etcd-2
-    follow_doctor etcd-2
+    within 300 reports_refusal etcd-2 "$start"
+    figure "until the log and the metric report the fault" "$start" "$(now)" 300
+    endure_and_repair 2 etcd-2
 }
 
 step_allow_users()
 {
+    start=$(now)
     for host in $members; do
         echo 'AllowUsers root' >"$work/$host/etc/ssh/sshd_config.d/50-hardening.conf"
         on "$host" systemctl reload ssh
     done
-    on app systemctl restart moat-listen@root
-    on etcd-1 systemctl restart moat
     # shellcheck disable=SC2086 # a list of words
-    endure 11 $members
-    for host in $members; do follow_doctor "$host"; done
+    endure_and_repair 11 $members
 }
 
 step_pam_access()
 {
+    start=$(now)
     echo '-:ALL EXCEPT root:ALL EXCEPT LOCAL' >>"$work/etcd-2/etc/security/access.conf"
     sed -i 's/^# *\(account *required *pam_access.so\)/\1/' "$work/etcd-2/etc/pam.d/sshd"
+    endure_and_repair 11 etcd-2
+}
+
+# endure_and_repair MINUTES MEMBER... - since $start, the sshd of these members refuses new logins.
+endure_and_repair()
+{
     on app systemctl restart moat-listen@root
     on etcd-1 systemctl restart moat
-    endure 11 etcd-2
-    follow_doctor etcd-2
-}
-
-# await_report MEMBER - the member's log and a metric report that its sshd refuses the others.
-await_report()
-{
+    endure "$@"
+    shift
+    for faulty; do within 300 reports_refusal "$faulty" "$start"; done
+    for faulty; do follow_doctor "$faulty"; done
     start=$(now)
-    within 300 reports_refusal "$1"
-    figure "until the log and the metric of $1 report the fault" "$start" "$(now)" 300
+    # After refused logins, a program may pause for as long as fail2ban remembers them.
+    for host in $members; do within 660 serves "$host"; done
+    figure "from the repair until all members serve" "$start" "$(now)"
+    within 660 client_writes
+    figure "from the repair until the client writes" "$start" "$(now)"
+    for faulty; do soon says 'moat_sshd_state{state="ok"} 1' ask "$faulty" /metrics; done
+    within 120 client_reaches_all
 }
 
+# reports_refusal MEMBER SINCE
 reports_refusal()
 {
     ask "$1" /metrics | grep '^moat_sshd_state{.*} 1$' | grep -v '"ok"' &&
-        on "$1" journalctl -u moat --since "@$((start / 1000))" | grep sshd.check_failed
+        on "$1" journalctl -u moat --since "@$(($2 / 1000))" | grep sshd.check_failed
+}
+
+# The command logs in to each member.
+client_reaches_all()
+{
+    on app moat ctl endpoint health --cluster || not sleep 15 # below ufw's limit
 }
 
 # endure MINUTES MEMBER... - the client keeps trying, and the administrator runs doctor everywhere and logs in.
