@@ -152,6 +152,14 @@ client_writes()
     on app sh -c '. /root/etcdctl.env; etcdctl --dial-timeout 1s --command-timeout 1s put /app/time "$(date)"'
 }
 
+# examine MACHINE [OPTION...] - doctor's default timeout is too short while many machines share the processors.
+examine()
+(
+    target=$1
+    shift
+    on "$target" moat doctor --command-timeout 10s "$@"
+)
+
 # enrol COMMAND JOIN_COMMAND MACHINE... - the machines join with the tokens that the command prints on etcd-1.
 enrol()
 {
@@ -223,12 +231,12 @@ step_doctor()
 {
     for host in $machines; do
         for _ in $(seq 10); do
-            on "$host" moat doctor >"$work/said" 2>&1 || true
+            examine "$host" >"$work/said" 2>&1 || true
             grep -E '^(No problems found|Found 0 errors)' "$work/said" || not cat "$work/said"
         done
     done
     sleep 31
-    for host in $machines; do says "No problems found" on "$host" moat doctor; done
+    for host in $machines; do says "No problems found" examine "$host"; done
 }
 
 step_failover()
@@ -397,7 +405,7 @@ endure()
     shift
     while [ "$(now)" -lt $until ]; do
         for host in $machines; do
-            on "$host" moat doctor >"$work/$host.doctor" 2>&1 || true
+            examine "$host" >"$work/$host.doctor" 2>&1 || true
             not grep -E 'moat recover|--replace|member remove' "$work/$host.doctor"
         done
         for host; do grep sshd "$work/$host.doctor"; done
@@ -414,7 +422,7 @@ endure()
 # administrator is in the way, that command prints a second one, and asks to be repeated.
 follow_doctor()
 {
-    on "$1" moat doctor -w json >"$work/findings" || true
+    examine "$1" -w json >"$work/findings" || true
     fix=$(on "$1" python3 -c 'import json, sys
 print(next(f["fix"] for f in json.load(sys.stdin)["findings"] if f["id"].startswith("sshd-")))' <"$work/findings")
     on "$1" timeout 180 sh -ec "$fix" >"$work/said" 2>&1 && return
