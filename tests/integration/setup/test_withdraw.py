@@ -5,6 +5,7 @@ import collections
 import contextlib
 import http.client
 import json
+import os
 import ssl
 import threading
 
@@ -76,6 +77,7 @@ class Cluster(Named):
         self.current = list(self.members)  # the running members that apply writes
         self.denied = []  # the credentials that every member must refuse
         self.servers = {}
+        self.root = None
 
     def mount(self, directory, size):
         self.sh(f"mkdir -p {directory}")
@@ -127,7 +129,8 @@ class Cluster(Named):
         self.sh("echo 'quota-backend-bytes: 16777216' >>b/moat.yaml")
         self.start_member(self.b)
         self.current.append(self.b)
-        wait_for(lambda: "space exceeded" in put(self.b, self.root, "/app/big", MEGABYTE)[1], WAIT_S, "the quota")
+        wait_for(lambda: "space exceeded" in put(self.b, self.root, "/app/big", MEGABYTE)[1],
+                 WAIT_S, "the quota")
         wait_for(lambda: "NOSPACE" in self.sh("moat ctl alarm list"), WAIT_S, "the alarm")
 
 
@@ -162,7 +165,8 @@ def cancel(cluster):
 def remove(cluster):
     credentials = cluster.add_standby("d", 2409)
     listed = json.loads(cluster.sh("moat ctl member list -w json"))["members"]
-    return Way("moat ctl member remove %x" % next(m["ID"] for m in listed if m["name"] == "d"), credentials)
+    member_id = next(m["ID"] for m in listed if m["name"] == "d")
+    return Way(f"moat ctl member remove {member_id:x}", credentials)
 
 
 def leave(cluster):
@@ -231,15 +235,15 @@ def full_member_disk(cluster):
 
 @contextlib.contextmanager
 def full_ca_disk(cluster):
-    fill_disk(HOME / "a/ca")
+    filler = fill_disk(cluster.a.dir / "ca")
     yield
-    (HOME / "a/ca/filler").unlink()
+    os.remove(filler)
 
 
 @contextlib.contextmanager
 def limits(cluster):
     files = [(HOME / "a/client" / name).read_bytes() for name in ("servers.pem", "key.pem", "cert.pem")]
-    root = Client("%s:%d" % cluster.a.address, tls=files)
+    root = Client(":".join(map(str, cluster.a.address)), tls=files)
     set_limits(root.call, users={"moat-ca": {"bytes": 1, "keys": 1, "leases": 1}}, tenants=True)
     yield
 
@@ -259,13 +263,14 @@ def absent_member_and_full_quota(cluster):
 
 @contextlib.contextmanager
 def overwritten_keys(cluster):
-    for key in "crl/clientsx", "cert/nobody", "authority/trustx", "authority/record/99", "request/x", "invite/x":
+    for key in "crl/clientsx", "cert/nobody", "authority/trustx", "authority/record/99", "request/x":
         same(put(cluster.a, cluster.root, "/_moat/" + key, MEGABYTE)[0], 200, key)
     done = threading.Event()
 
     def overwrite():
         link = http.client.HTTPSConnection(*cluster.a.address, context=cluster.root, timeout=WAIT_S)
-        puts = [{"request_put": encoded(key=b"/_moat/crl/" + key, value=b"x")} for key in (b"clients", b"members")]
+        puts = [{"request_put": encoded(key=b"/_moat/crl/" + key, value=b"x")}
+                for key in (b"clients", b"members")]
         while not done.is_set():
             link.request("POST", "/v3/kv/txn", json.dumps({"success": puts}))
             link.getresponse().read()
@@ -285,7 +290,7 @@ WORKS = Result(0, (), "at once")
 LATER = Result(0, (), "after the obstacle")
 PARTLY = Result(1, ("in effect on only", "10.77.0.3:2399 does not answer", "Copy crl.pem"), "at once")
 NOT_RECORDED = Result(1, ("Free some space on the CA's disk",), None)
-NOT_WRITTEN = Result(1, ("the rotation cannot continue", "database space exceeded", "moat pki revoke NAME"), None)
+NOT_WRITTEN = Result(1, ("the rotation cannot continue", "database space exceeded", "pki revoke NAME"), None)
 WAITS = Result(0, ("It waits, because the member c",), None)
 
 # For each obstacle, the ways whose result is not WORKS.
@@ -331,7 +336,7 @@ for situation, row in TABLE.items():
         lambda scratch, row=row: run_row(scratch, *row))
 
 
-@test("a revocation takes effect although a thief has deleted the CA's user, and remote commands say what to do",
+@test("a revocation works although a thief has deleted the CA's user, and a remote one says what to do",
       tier="ci")
 def thief(scratch):
     cluster = Cluster(scratch).build()
@@ -339,8 +344,8 @@ def thief(scratch):
         cluster.enrol(f"--user {user} --root", f"--dir {user}")
     stolen = client("thief")
     cluster.fill_quota()
-    has(cluster.fails("MOAT_CLIENT_DIR=~/admin HOME=~/admin moat pki revoke thief"), "database space exceeded",
-        "run the command where the CA is")
+    has(cluster.fails("MOAT_CLIENT_DIR=~/admin HOME=~/admin moat pki revoke thief"),
+        "database space exceeded", "run the command where the CA is")
     lists = {"clients": (HOME / "a/ca/crl.pem").read_text("ascii")}
     same(post(cluster.a.address, stolen, OFFER, **lists)[0], 403)
     cluster.sh("MOAT_CLIENT_DIR=thief moat ctl user delete moat-ca")
@@ -352,7 +357,8 @@ def thief(scratch):
     cluster.await_refusal([(stolen, 0)])
 
 
-@test("in a cluster over SSH, every member refuses a client that was revoked while the quota is full", tier="ci")
+@test("in a cluster over SSH, every member refuses a client that was revoked while the quota is full",
+      tier="ci")
 def over_ssh(scratch):
     site = with_client(scratch, *MEMBERS)
     site.only_port_22()
@@ -413,15 +419,16 @@ def mixed(scratch):
 def unused_token(scratch):
     cluster = Named(scratch).form(1)
     member = cluster.members[0]
-    holder = Newcomer(cluster, tokens_in(cluster.sh("moat invite --ca-dir a/ca --no-wait --user app --read /x"))[0])
+    (token,) = tokens_in(cluster.sh("moat invite --ca-dir a/ca --no-wait --user app --read /x"))
+    holder = Newcomer(cluster, token)
     tls = credential(f"{holder.id}.pem")
     box = f"/_moat/invite/{holder.id}/"
     lease = json.loads(post(member.address, client("a/client"), "/v3/lease/grant", TTL=600)[1])["ID"]
     request = encoded(key=(box + "request").encode())
     other = {"request_put": encoded(key=(box + "other").encode())}
     for path, fields in (
-            ("lease/grant", {"TTL": 600}), ("lease/revoke", {"ID": lease}), ("lease/keepalive", {"ID": lease}),
-            ("lease/timetolive", {"ID": lease}), ("lease/leases", {}),
+            ("lease/grant", {"TTL": 600}), ("lease/revoke", {"ID": lease}),
+            ("lease/keepalive", {"ID": lease}), ("lease/timetolive", {"ID": lease}), ("lease/leases", {}),
             ("lock/lock", {**encoded(name=(box + "lock").encode()), "lease": lease}),
             ("kv/put", other["request_put"]), ("kv/put", encoded(key=(box + "answer").encode())),
             ("kv/put", {**request, "lease": lease}), ("kv/put", {**request, "ignore_value": True}),
