@@ -17,9 +17,7 @@
 #include "ssh/client/bastion.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
-/* A member does not end its pause for a restart so soon after a refusal (ssh/client/retry.c). */
-#define RESTART_DELAY_S 15u
-#define WAIT_NOTE       "Members and clients that sshd has refused will log in again within 6 minutes."
+#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 6 minutes."
 
 struct publishing {
     struct node *n;
@@ -288,16 +286,11 @@ static enum rc finish_without_quorum(struct publishing *p, bool restart)
     struct node *n = p->n;
     setup_say("sshd on %s admits the members, and its host key is already published.",
               n->plan.name);
-    if (restart) {
-        setup_say("%s has no quorum. Its server restarts in %u s, unless the quorum returns.",
-                  n->plan.name, RESTART_DELAY_S);
-        setup_sleep_ms(RESTART_DELAY_S * 1000);
-        restart = try_member(p, membership_local_url(n)) != RC_OK;
-    }
     if (restart && service_restart(&n->server) != RC_OK)
         return p->s->err.rc;
     if (restart)
-        setup_say("Restarted the server, so that the members reconnect now.");
+        setup_say("%s had no quorum. Restarted its server, so that the members reconnect now.",
+                  n->plan.name);
     else
         setup_say(WAIT_NOTE);
     setup_say("If the quorum does not return, run `moat doctor` on each other member.");

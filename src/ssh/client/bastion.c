@@ -164,7 +164,7 @@ static void route_note_return(struct io_route *r, const char *host)
     char name[ADDRESS_NAME_MAX];
     if (!b->per_host || host_pattern_expand(b->parts.addr.name, host, name, NULL) != RC_OK)
         return;
-    pause_note_return(b->env, name);
+    pause_wake(b->env, name);
     list_each (item, &b->hosts)
         if (strcasecmp(CONTAINER_OF(item, struct bastion_host, item)->name, name) == 0)
             bastion_host_hurry(CONTAINER_OF(item, struct bastion_host, item));

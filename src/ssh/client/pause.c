@@ -96,9 +96,3 @@ void pause_wake(struct env *env, const char *name)
     ssh_retry_wake(&lock_history(name)->retry, env_now_ns(env));
     unlock();
 }
-
-void pause_note_return(struct env *env, const char *name)
-{
-    ssh_retry_note_return(&lock_history(name)->retry, env_now_ns(env));
-    unlock();
-}

@@ -15,9 +15,6 @@
  * restarts in a loop would keep its own firewall closed. */
 #define WAKES_FREE 2u
 #define WAKE_MS    120000u
-/* A member that boots connects just after its sshd has started. If that sshd has refused a login
- * so recently, the connection is no sign of a repair. */
-#define SAME_START_MS 15000u
 
 static const struct share {
     uint32_t pause_ms;
@@ -54,10 +51,10 @@ static uint64_t refusal_due_ns(const struct ssh_retry *r, const struct share *sh
     if (r->host != SSH_HOST_DEFENDED)
         return r->woken ? 0
                         : after(r->ended_ns, min_u64(r->refusals, REFUSAL_STEPS) * REFUSAL_STEP_MS);
-    uint32_t limit = share->refusals + r->woken;
-    uint64_t room_ns = after(r->refusals_ns[limit - 1], SSH_RETRY_REFUSAL_WINDOW_MS);
-    return max_u64(room_ns, r->woken ? burst_due_ns(r)
-                                     : after(r->ended_ns, SSH_RETRY_REFUSAL_WINDOW_MS / limit));
+    /* The regular attempts leave room for one more in each window. */
+    uint64_t room_ns = after(r->refusals_ns[share->refusals], SSH_RETRY_REFUSAL_WINDOW_MS);
+    uint64_t regular_ns = after(r->ended_ns, SSH_RETRY_REFUSAL_WINDOW_MS / share->refusals);
+    return max_u64(room_ns, r->woken ? burst_due_ns(r) : regular_ns);
 }
 
 static bool is_quick(const struct ssh_retry *r)
@@ -134,10 +131,4 @@ void ssh_retry_wake(struct ssh_retry *r, uint64_t now_ns)
     r->woken = true;
     r->woken_ns = now_ns;
     r->wakes += r->wakes < WAKES_FREE;
-}
-
-void ssh_retry_note_return(struct ssh_retry *r, uint64_t now_ns)
-{
-    if (r->result != SSH_ATTEMPT_REFUSED || now_ns >= after(r->ended_ns, SAME_START_MS))
-        ssh_retry_wake(r, now_ns);
 }

@@ -78,7 +78,5 @@ void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t n
                    uint64_t random);
 /* Report a sign that the next attempt may work, which ends the pause if the limits have room. */
 void ssh_retry_wake(struct ssh_retry *r, uint64_t now_ns);
-/* Like ssh_retry_wake, if the sign is that the host's machine has connected to this one. */
-void ssh_retry_note_return(struct ssh_retry *r, uint64_t now_ns);
 
 #endif

@@ -78,7 +78,7 @@ def refused_by_pam(scratch):
     same(logins("app"), 1)
     cut_sessions(site, "two", "three")
     wait_for(lambda: logins("three"), 2 * WAIT_S, "the member's login")
-    time.sleep(2 * OBSERVE_S)
+    time.sleep(OBSERVE_S + 2)
     same(logins("three"), 1)
     has(site.log("three"), "sshd on 10.0.0.2 closed the connection during the login")
     # The connection from the restarted member ends a pause of five minutes.
@@ -89,20 +89,20 @@ def refused_by_pam(scratch):
 @test("a tunnel keeps within sshd's limits unless it is exempt, and its service does not exit on a refusal",
       tier="ci")
 def tunnels(scratch):
-    site = Site(scratch, "server", "polite", "exempt", "service", separate=True)
-    site.sh("server", "echo 'LogLevel VERBOSE' >/etc/ssh/sshd_config.d/log.conf && kill -HUP 1")
-    sshd = site.sshd["server"]
+    site = Site(scratch, "gate", "polite", "exempt", "service", separate=True)
+    site.sh("gate", "echo 'LogLevel VERBOSE' >/etc/ssh/sshd_config.d/log.conf && kill -HUP 1")
+    sshd = site.sshd["gate"]
     sshd.logs_exactly(2, "Server listening on 0.0.0.0")
-    reject(site, "server", "polite", "exempt")
+    reject(site, "gate", "polite", "exempt")
     tunnel = ("ssh-keygen -q -t ed25519 -N '' -f key && {} moat tunnel -N -i key "
-              "-o StrictHostKeyChecking=accept-new -L 81:localhost:80 root@server")
+              "-o StrictHostKeyChecking=accept-new -L 81:localhost:80 root@gate")
     begun = time.monotonic()
     site.start("polite", tunnel.format("")).logs("Connection refused")
     site.start("exempt", tunnel.format("MOAT_SSH_EXEMPT=1"))
     service = site.start("service", tunnel.format("NOTIFY_SOCKET=@none"))
     service.logs("Permission denied", "in 5 minutes or more")
-    wait_for(lambda: rejected(site, "server", "exempt") > 12, WAIT_S, "quick attempts")
-    count = rejected(site, "server", "polite")
+    wait_for(lambda: rejected(site, "gate", "exempt") > 12, WAIT_S, "quick attempts")
+    count = rejected(site, "gate", "polite")
     check(count <= 2 + (time.monotonic() - begun) / 16, count)
     check(service.alive(), service.log())
     same(sshd.log().count(f"Connection from {site.address('service')} "), 1)

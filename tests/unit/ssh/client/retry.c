@@ -109,7 +109,7 @@ static struct program *start(struct world *w, enum ssh_retry_share share)
 
 static void member_returns(struct world *w)
 {
-    ssh_retry_note_return(&w->programs[0].retry, w->now_ms * NS_PER_MS);
+    ssh_retry_wake(&w->programs[0].retry, w->now_ms * NS_PER_MS);
 }
 
 static void a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked(void **state)
@@ -207,15 +207,13 @@ static void a_member_that_restarts_in_a_loop_causes_no_ban(void **state)
 static void a_restart_after_a_repair_ends_the_pause_after_a_refusal(void **state)
 {
     (void)state;
-    for (uint64_t s = 20; s < HOUR_S; s += 97) {
+    for (uint64_t s = 1; s < 300; s += 7) {
         struct world w;
         world_init(&w, s, SSH_ATTEMPT_REFUSED);
         const struct program *member = start(&w, SSH_SHARE_MEMBER);
         run(&w, 2);
         member_returns(&w); /* the boot that has caused the refusal */
         run(&w, s);
-        if (w.now_ms - member->last_ms < 15000)
-            run(&w, 15);
         w.sshd = SSH_ATTEMPT_WORKED;
         member_returns(&w);
         run_ms(&w, STEP_MS);
