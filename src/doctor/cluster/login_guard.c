@@ -26,6 +26,16 @@ static const char *shorten(struct arena *arena, const char *error)
     return arena_string(arena, slice_str(shown));
 }
 
+/* Return how long to avoid a host after this error, or 0 if the error is no refusal. */
+static int64_t pause_after_s(const char *error)
+{
+    const enum sshd_refusal refusal = sshd_refusal_of(error);
+    const bool is_revoked = strstr(error, "refuses the login: revoked certificate");
+    if (refusal == SSHD_REFUSES_LOGIN || is_revoked)
+        return LOGIN_GUARD_LOGIN_S;
+    return refusal == SSHD_REFUSES_CONNECTION ? LOGIN_GUARD_CONNECTION_S : 0;
+}
+
 /* ---- The notes ---- */
 
 struct note {
@@ -42,10 +52,8 @@ static struct note parse_note(struct login_guard *g, struct slice line)
         return (struct note){0};
     struct note n = {.host = slice_take_until(&line, ' ')};
     n.error = shorten(&g->arena, arena_string(&g->arena, line));
-    const enum sshd_refusal refusal = sshd_refusal_of(n.error);
-    const int64_t pause_s =
-        refusal == SSHD_REFUSES_LOGIN ? LOGIN_GUARD_LOGIN_S : LOGIN_GUARD_CONNECTION_S;
-    if (refusal != SSHD_NO_REFUSAL)
+    const int64_t pause_s = pause_after_s(n.error);
+    if (pause_s > 0)
         n.left_s = pause_s + 1 - (g->now_s - (int64_t)at_s); /* the times are rounded down */
     return n;
 }
@@ -107,7 +115,7 @@ static const char *find_link_error(struct login_guard *g, const char *host)
     for (size_t i = 0; i < g->local.peers_n; i++) {
         const struct pb_peer_link *link = &g->local.peers[i];
         const char *error = arena_string(&g->arena, link->error);
-        if (!link->connected && strstr(error, word) && sshd_refusal_of(error) != SSHD_NO_REFUSAL)
+        if (!link->connected && strstr(error, word) && pause_after_s(error) > 0)
             return arena_printf(&g->arena,
                                 "%s. The server on this machine reports this; to avoid a ban, "
                                 "doctor has not connected",
@@ -142,8 +150,7 @@ void login_guard_end(struct login_guard *g, const struct survey_result *r)
         const struct survey_server *s = &r->servers[i];
         AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
         fetch_endpoint_parse(slice_str(s->url), &at);
-        if (at.host && sshd_refusal_of(s->cause) != SSHD_NO_REFUSAL &&
-            !login_guard_avoid(g, at.host))
+        if (at.host && pause_after_s(s->cause) > 0 && !login_guard_avoid(g, at.host))
             buf_printf(&g->notes, "%" PRId64 " %s %s\n", g->now_s, at.host,
                        shorten(&g->arena, s->cause));
     }

@@ -113,3 +113,11 @@ struct url_list endpoints_of_learners(struct slice answered,
             add_member(&list, &r->members[i], is_loopback(answered));
     return list;
 }
+
+bool endpoints_differ(const struct url_list *now, const struct slice *stored, size_t n)
+{
+    bool changed = now->n != n;
+    for (size_t i = 0; !changed && i < n; i++)
+        changed = !slice_eq(now->v[i], stored[i]);
+    return changed;
+}

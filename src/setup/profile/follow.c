@@ -95,3 +95,17 @@ uint64_t renew_timeout_ms(const struct profile *p)
 {
     return p->routed ? FOLLOW_SLOW_MS : RENEW_TIMEOUT_MS;
 }
+
+void renew_briefly(const struct profile *p, struct blocking_loop *loop)
+{
+    renew_quietly(p, loop, RENEW_BRIEF_MS);
+}
+
+void renew_quietly(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms)
+{
+    struct renew_result result = {0};
+    if (access(p->dir, W_OK) == 0)
+        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
+    if (result.rotating && result.state == RENEW_RENEWED)
+        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
+}

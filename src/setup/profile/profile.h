@@ -81,6 +81,9 @@ struct url_list {
 /* Return true if url names one of the https endpoints v. The scheme may be missing in url. */
 bool endpoints_contain(const struct slice *v, size_t n, struct slice url);
 
+/* Return true unless the two lists have the same URLs in the same order. */
+bool endpoints_differ(const struct url_list *now, const struct slice *stored, size_t n);
+
 /* What profile_write stores. */
 struct profile_contents {
     struct profile_settings settings;

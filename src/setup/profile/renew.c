@@ -267,14 +267,6 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
                                                 : "");
 }
 
-static bool differs(const struct url_list *now, const struct slice *stored, size_t n)
-{
-    bool changed = now->n != n;
-    for (size_t i = 0; !changed && i < n; i++)
-        changed = !slice_eq(now->v[i], stored[i]);
-    return changed;
-}
-
 /* Returns true if other endpoints were stored. Only a member list that a quorum has confirmed is
  * used. A read-only directory is not an error, because its endpoints have just worked. */
 static bool refresh_endpoints(const struct visit *v)
@@ -292,8 +284,8 @@ static bool refresh_endpoints(const struct visit *v)
     if (v->profile->routed && is_listed && !slice_eq(now.v[0], v->url) &&
         !local_ports_is_own_url(now.v[0]))
         endpoints_rotate(&now, v->url);
-    bool changed = differs(&now, s->endpoints, s->endpoints_n);
-    if (!changed && !differs(&learners, s->learners, s->learners_n))
+    bool changed = endpoints_differ(&now, s->endpoints, s->endpoints_n);
+    if (!changed && !endpoints_differ(&learners, s->learners, s->learners_n))
         return false;
     return profile_set_members(v->profile, now.v, now.n, &learners, NULL) == RC_OK && changed;
 }
@@ -604,18 +596,4 @@ void renew_if_due(const struct profile *p, struct blocking_loop *loop)
     struct pki_life life = {0};
     if (read_cert(p, &pem, &life, NULL) == RC_OK && time(NULL) >= due_s(&life))
         renew_briefly(p, loop);
-}
-
-void renew_briefly(const struct profile *p, struct blocking_loop *loop)
-{
-    renew_quietly(p, loop, RENEW_BRIEF_MS);
-}
-
-void renew_quietly(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms)
-{
-    struct renew_result result = {0};
-    if (access(p->dir, W_OK) == 0)
-        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
-    if (result.rotating && result.state == RENEW_RENEWED)
-        (void)!renew_on(p, loop, timeout_ms, &result, NULL);
 }

@@ -98,6 +98,12 @@ def refused_logins(scratch):
     for line in ("1", str(2**63 - 1), "x"):  # expired, in the future, and invalid
         site.sh("app", f"sed -i 's/^[0-9]*/{line}/' {NOTES}")
         same(connections(site, "app", f"{DOCTOR} || true")[1], 1, line)
+
+    site.sh("one", "moat pki revoke app")
+    revoked = f"rm -f {NOTES}; {DOCTOR}; grep -q '{site.address('one')} .*revoked' {NOTES}"
+    eventually(site, "app", revoked)
+    same(connections(site, "app", f"{DOCTOR} >report || true")[0], 0)
+    has(site.sh("app", "cat report"), "revoked")
     site.sh("app", f"moat leave --yes && test ! -e {NOTES}")
 
 
@@ -105,6 +111,10 @@ def refused_logins(scratch):
 def rejected_connections(scratch):
     site = with_client(scratch, *MEMBERS)
     causes = ("rate limit", "fail2ban", "penalties", *EXEMPTIONS)
+    site.sh("app", f"ip route add blackhole {site.address('two')}")
+    has(finding(site.run("app", DOCTOR)[1], "member-down"), "the other members still have contact")
+    site.sh("app", f"ip route delete blackhole {site.address('two')}")
+
     ban(site, "two", "app")
     has(finding(site.run("app", DOCTOR)[1], "member-unreachable"), "the member is running", *causes)
     has(site.sh("app", f"cat {NOTES}"), site.address("two"), "Connection refused")
