@@ -226,13 +226,13 @@ step_commands()
     done
 }
 
-# Each run logs in to the other members, so doctor may reach ufw's limit and warn about it.
+# Each run logs in to the other members, so doctor may reach ufw's limit, which it must then name.
 step_doctor()
 {
     for host in $machines; do
         for _ in $(seq 10); do
             examine "$host" >"$work/said" 2>&1 || true
-            grep -E '^(No problems found|Found 0 errors)' "$work/said" || not cat "$work/said"
+            grep -E '^No problems found|rate limit' "$work/said" || not cat "$work/said"
         done
     done
     sleep 31
