@@ -7,8 +7,8 @@
 
 #include <inttypes.h>
 
-#define ASK_LOCAL_MS 1000u
-#define ERROR_MAX    200u /* leaves room for an explanation within ERR_TEXT_MAX */
+#define ASK_LOCAL_MS 3000u /* a server without a leader waits two election timeouts */
+#define ERROR_MAX    200u  /* leaves room for an explanation within ERR_TEXT_MAX */
 
 void login_guard_fini(struct login_guard *g)
 {

@@ -150,6 +150,13 @@ static int check_target(const struct io_dial *d, const struct io_sockaddr *at)
     return d->opt.allows && !d->opt.allows(d->opt.arg, at) ? EACCES : 0;
 }
 
+/* A refusal says more than an unreachable address of the other family: the host is there. */
+static void note_error(struct io_dial *d, int errnum)
+{
+    if (d->errnum != ECONNREFUSED || d->opt.path)
+        d->errnum = errnum;
+}
+
 /* Start connecting to a target. Returns false if the attempt fails immediately. */
 static bool begin(struct io_dial *d, struct target *t)
 {
@@ -170,7 +177,7 @@ static bool begin(struct io_dial *d, struct target *t)
     if (t->conn)
         io_conn_share(t->conn, d->opt.share);
     else
-        d->errnum = errno;
+        note_error(d, errno);
     d->trying += t->conn != NULL;
     return t->conn;
 }
@@ -225,7 +232,7 @@ static void on_connected(struct conn_owner *owner, struct io_conn *c, int errnum
     d->trying--;
     if (errnum) {
         conn_close(c, RC_CLOSED);
-        d->errnum = errnum;
+        note_error(d, errnum);
         timer_stop(&d->loop->timers, &d->soon);
         try_next(d);
         return;
@@ -383,10 +390,10 @@ void io_dial_set_route(struct io_loop *loop, struct io_route *route)
     loop->route = route;
 }
 
-void io_dial_note_return(struct io_loop *loop, const char *host)
+void io_dial_note_return(struct io_loop *loop, const char *host, bool restarted)
 {
     if (loop->route && loop->route->note_return)
-        loop->route->note_return(loop->route, host);
+        loop->route->note_return(loop->route, host, restarted);
 }
 
 struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)

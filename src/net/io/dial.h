@@ -68,16 +68,16 @@ struct io_route {
     const char *(*delay)(const void *attempt); /* implements io_dial_delay; may be NULL */
     /* Return true if this host is to be dialed directly. May be NULL. */
     bool (*skips)(const char *host);
-    void (*note_return)(struct io_route *r, const char *host); /* may be NULL */
+    void (*note_return)(struct io_route *r, const char *host, bool restarted); /* may be NULL */
     bool replaceable; /* its attempts and connections continue after `free` */
 };
 /* Make all later outgoing connections of this event loop use the given transport. May be called
  * once per loop, unless the earlier route is replaceable. */
 void io_dial_set_route(struct io_loop *loop, struct io_route *route);
 
-/* Report that a program on this host has connected to this one. A route that pauses between its
- * attempts at the host may then end the pause. */
-void io_dial_note_return(struct io_loop *loop, const char *host);
+/* Report that a program on this host has connected to this one, and whether that program has
+ * restarted. A route that pauses between its attempts at the host may then end the pause. */
+void io_dial_note_return(struct io_loop *loop, const char *host, bool restarted);
 
 void dials_close(struct io_loop *loop); /* called by the loop when it is freed */
 

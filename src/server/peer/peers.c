@@ -88,7 +88,7 @@ bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance)
     size_t at = find_sender(p, id);
     if (!instance || at == p->n || sender_instance(p->senders[at]) == instance)
         return true;
-    sender_note_return(p->senders[at]);
+    sender_note_return(p->senders[at], instance);
     sender_hurry(p->senders[at]);
     return false;
 }
@@ -108,7 +108,7 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
     snprintf(source.ip, sizeof(source.ip), "%.*s", (int)host.n, (const char *)host.p);
     size_t at = find_sender(p, id);
     if (at < p->n && io_loop_is_tunneled(p->opt.loop)) {
-        sender_note_return(p->senders[at]);
+        sender_note_return(p->senders[at], 0);
         sender_hurry(p->senders[at]);
     }
     /* Ignore this machine's own addresses, because such a connection may have come through a

@@ -319,7 +319,7 @@ static void on_timer(struct timer *t)
 struct sender *sender_new(struct peers *p, uint64_t id, const char *urls)
 {
     struct sender *o = mem_zalloc(sizeof(*o));
-    *o = (struct sender){.peers = p, .id = id};
+    *o = (struct sender){.peers = p, .id = id, .created_ns = env_now_ns(p->env)};
     o->timer.fire = on_timer;
     sender_set_urls(o, urls);
     return o;

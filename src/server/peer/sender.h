@@ -27,6 +27,8 @@
  * kernel closes the sockets of a dying process one after another. */
 #define SENDER_QUICK_RETRIES  3u
 #define SENDER_QUICK_RETRY_MS 5u
+/* A member that is already running sends a hello within this time of the sender's creation. */
+#define SENDER_FIRST_HELLO_MS 3000u
 
 struct sender;
 struct peers;
@@ -44,8 +46,10 @@ void sender_close(struct sender *o);
 void sender_set_urls(struct sender *o, const char *urls);
 /* The member has connected; `moved` means from another address than that of peers_source. */
 void sender_follow(struct sender *o, bool moved);
-/* The member has connected, by any route. End the route's pause before the next attempt. */
-void sender_note_return(struct sender *o);
+/* The member has sent a hello, so end the route's pause before the next attempt. `instance` is 0
+ * if the hello was accepted. Otherwise it tells a restarted server from one that repeats a hello.
+ */
+void sender_note_return(struct sender *o, uint64_t instance);
 void sender_reconnect(struct sender *o);
 void sender_hurry(struct sender *o); /* ends the pause before the next attempt */
 void sender_wake(struct sender *o);

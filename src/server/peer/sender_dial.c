@@ -113,13 +113,19 @@ void sender_follow(struct sender *o, bool moved)
     }
 }
 
-void sender_note_return(struct sender *o)
+void sender_note_return(struct sender *o, uint64_t instance)
 {
+    const uint64_t age_ns = env_now_ns(o->peers->env) - o->created_ns;
+    const bool restarted =
+        (!instance || instance != o->hello_instance) &&
+        (o->has_sent_hello || age_ns >= (uint64_t)SENDER_FIRST_HELLO_MS * NS_PER_MS);
+    o->hello_instance = instance ? instance : o->hello_instance;
+    o->has_sent_hello = true;
     if (o->state == SENDER_ACTIVE)
         return;
     for (size_t i = 0; i < o->urls.n; i++)
         if (!conf_url_is_socket(&o->urls.v[i]))
-            io_dial_note_return(o->peers->opt.loop, o->urls.v[i].host);
+            io_dial_note_return(o->peers->opt.loop, o->urls.v[i].host, restarted);
 }
 
 void sender_reconnect(struct sender *o)

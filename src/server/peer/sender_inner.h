@@ -42,7 +42,10 @@ struct sender {
     unsigned quick_retries; /* attempts left before the backoff applies */
     uint64_t heard_ns;
     uint64_t rtt_ns;
-    uint64_t instance;              /* the server instance in the last answer to a hello */
+    uint64_t instance;       /* the server instance in the last answer to a hello */
+    uint64_t hello_instance; /* the server instance in the member's last own hello */
+    bool has_sent_hello;
+    uint64_t created_ns;
     char address[IO_PEER_TEXT_MAX]; /* the address that the URL's host name last resolved to */
     char last_error[ERR_TEXT_MAX];
     bool logged;       /* a failure was logged since the last successful connection */

@@ -158,13 +158,13 @@ static const char *route_delay(const void *attempt)
                : "the SSH server has not answered, or the SSH login has not finished";
 }
 
-static void route_note_return(struct io_route *r, const char *host)
+static void route_note_return(struct io_route *r, const char *host, bool restarted)
 {
     struct bastion *b = bastion_of(r);
     char name[ADDRESS_NAME_MAX];
     if (!b->per_host || host_pattern_expand(b->parts.addr.name, host, name, NULL) != RC_OK)
         return;
-    pause_wake(b->env, name);
+    pause_wake(b->env, name, restarted ? SSH_SIGN_CHANGED : SSH_SIGN_RUNNING);
     list_each (item, &b->hosts)
         if (strcasecmp(CONTAINER_OF(item, struct bastion_host, item)->name, name) == 0)
             bastion_host_hurry(CONTAINER_OF(item, struct bastion_host, item));

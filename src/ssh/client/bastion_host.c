@@ -121,7 +121,7 @@ static void wake_others(const struct bastion_host *lost)
     list_each (item, &lost->bastion->hosts) {
         struct bastion_host *h = CONTAINER_OF(item, struct bastion_host, item);
         if (h != lost && h->failure.rc != RC_OK && !h->rejected) {
-            pause_wake(h->bastion->env, h->name);
+            pause_wake(h->bastion->env, h->name, SSH_SIGN_RUNNING);
             bastion_host_hurry(h);
         }
     }

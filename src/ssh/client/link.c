@@ -45,6 +45,7 @@ struct link {
     uint64_t step_ns;            /* when the current step of connecting or logging in began */
     bool greeted;                /* the server's version string had arrived at the last check */
     bool ready;
+    bool is_booting; /* the host has said that it is booting or shutting down */
     struct link_outcome outcome;
     enum rc rc; /* the first error that ended the link */
     char *why;  /* text for `rc`; NULL while the link has not failed */
@@ -57,7 +58,8 @@ static uint32_t ms_of(uint32_t s)
 
 static void on_notice(void *arg, const char *line, bool show)
 {
-    const struct link *l = arg;
+    struct link *l = arg;
+    l->is_booting |= show && link_end_is_boot_notice(line);
     if (l->opt.ops && l->opt.ops->notice)
         l->opt.ops->notice(l->opt.arg, line, show);
 }
@@ -334,7 +336,8 @@ static char *in_words(const struct link *l, enum rc rc, const char *why)
  * does so if PAM refuses the account. */
 static bool is_closed_on_login(const struct link *l, enum rc rc)
 {
-    return rc == RC_CLOSED && !l->why && l->user_key.n > 0 && !ssh_client_denial(l->session).is_hub;
+    return rc == RC_CLOSED && !l->why && l->user_key.n > 0 && !l->is_booting &&
+           !ssh_client_denial(l->session).is_hub;
 }
 
 static void on_closed(void *arg, enum rc rc, const char *why)
@@ -346,7 +349,10 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     note_greeting(l);
     bool is_refused = l->offer && (link_end_is_denial(rc, why) || is_closed_on_login(l, rc));
     if (is_refused)
-        l->outcome.result = SSH_ATTEMPT_REFUSED;
+        l->outcome.result = rc == RC_CLOSED ? SSH_ATTEMPT_CLOSED : SSH_ATTEMPT_REFUSED;
+    /* A jump host may be lenient, but the sshd behind it would ban that host's address. */
+    if (is_refused && l->jump && !ssh_client_denial(l->session).is_hub)
+        l->outcome.host = SSH_HOST_DEFENDED;
     if (is_refused && rc == RC_CLOSED)
         finish(l, RC_PERMISSION,
                mem_printf("Connection closed by %s port %u\n"

@@ -37,3 +37,9 @@ bool link_end_is_denial(enum rc rc, const char *why)
 {
     return rc == RC_PERMISSION || (rc == RC_END && strstr(why, "Too many authentication failures"));
 }
+
+/* systemd writes these texts to /run/nologin, and pam_nologin sends them. */
+bool link_end_is_boot_notice(const char *line)
+{
+    return strstr(line, "System is booting up") || strstr(line, "System is going down");
+}

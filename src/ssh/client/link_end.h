@@ -16,5 +16,8 @@ struct link_end {
 char *link_end_describe(const struct link_end *end, enum rc rc, const char *why);
 /* Report whether the server has denied the login. */
 bool link_end_is_denial(enum rc rc, const char *why);
+/* Report whether a line of the server's banner says that its machine is booting or shutting down.
+ * PAM then refuses all accounts but root for a short time. */
+bool link_end_is_boot_notice(const char *line);
 
 #endif

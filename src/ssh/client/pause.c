@@ -62,7 +62,7 @@ struct pause pause_begin(struct env *env, const struct pause_attempt *a)
     struct history *h = lock_history(a->name);
     h->retry.host = pause_host_kind(a->host, h->seen);
     if (h->retry.failures > 0 && a->stamp != h->stamp)
-        ssh_retry_wake(&h->retry, now_ns);
+        ssh_retry_wake(&h->retry, SSH_SIGN_CHANGED, now_ns);
     struct pause p = {max_u64(ssh_retry_due_ns(&h->retry, a->share), now_ns) - now_ns, h->failure};
     if (p.ns == 0) {
         h->stamp = a->stamp;
@@ -77,8 +77,6 @@ void pause_end(struct env *env, const char *name, struct link_outcome outcome,
 {
     struct history *h = lock_history(name);
     h->seen = outcome.is_greeted ? outcome.host : h->seen;
-    if (h->retry.host == SSH_HOST_DEFENDED)
-        h->retry.host = h->seen;
     h->failure = failure ? *failure : (struct err){0};
     ssh_retry_end(&h->retry, outcome.result, env_now_ns(env), rng_below(env->rng, UINT32_MAX));
     unlock();
@@ -91,8 +89,8 @@ bool pause_is_over(struct env *env, const char *name, enum ssh_retry_share share
     return is_over;
 }
 
-void pause_wake(struct env *env, const char *name)
+void pause_wake(struct env *env, const char *name, enum ssh_retry_sign sign)
 {
-    ssh_retry_wake(&lock_history(name)->retry, env_now_ns(env));
+    ssh_retry_wake(&lock_history(name)->retry, sign, env_now_ns(env));
     unlock();
 }

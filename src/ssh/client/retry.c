@@ -87,7 +87,7 @@ uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
     uint64_t regular_ns = after(r->begun_ns, ms + ms * r->jitter / 10000);
     if (r->woken)
         return min_u64(regular_ns, burst_due_ns(r));
-    if (r->failures == 1)
+    if (r->failures == 1 && r->result != SSH_ATTEMPT_CLOSED)
         return min_u64(regular_ns, max_u64(after(r->ended_ns, SECOND_MS), burst_due_ns(r)));
     return regular_ns;
 }
@@ -104,16 +104,19 @@ void ssh_retry_begin(struct ssh_retry *r, uint64_t now_ns)
 void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t now_ns,
                    uint64_t random)
 {
+    if (result == SSH_ATTEMPT_CLOSED &&
+        (r->result == SSH_ATTEMPT_CLOSED || r->result == SSH_ATTEMPT_REFUSED))
+        result = SSH_ATTEMPT_REFUSED;
     if (result == SSH_ATTEMPT_UNANSWERED) {
         memmove(r->attempts_ns, r->attempts_ns + 1, SSH_RETRY_BURST * sizeof(*r->attempts_ns));
         r->attempts_ns[SSH_RETRY_BURST] = 0;
     }
     if (result == SSH_ATTEMPT_REFUSED)
         push(r->refusals_ns, ARRAY_LEN(r->refusals_ns), now_ns);
-    if (result == SSH_ATTEMPT_WORKED) {
-        r->woken = false;
+    if (result == SSH_ATTEMPT_WORKED)
         r->wakes = 0;
-    }
+    /* A wake during the attempt still applies if the attempt came just too early. */
+    r->woken &= result == SSH_ATTEMPT_UNANSWERED || result == SSH_ATTEMPT_FAILED;
     if (r->failures == 0)
         r->failing_ns = now_ns;
     r->failures = result == SSH_ATTEMPT_WORKED ? 0 : r->failures + (r->failures < UINT32_MAX);
@@ -123,8 +126,12 @@ void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t n
     r->jitter = (uint32_t)(random % 1000);
 }
 
-void ssh_retry_wake(struct ssh_retry *r, uint64_t now_ns)
+void ssh_retry_wake(struct ssh_retry *r, enum ssh_retry_sign sign, uint64_t now_ns)
 {
+    if (r->result == SSH_ATTEMPT_REFUSED) { /* the limit on refused logins bounds these wakes */
+        r->woken |= sign == SSH_SIGN_CHANGED;
+        return;
+    }
     bool is_limited = r->host == SSH_HOST_DEFENDED && r->wakes >= WAKES_FREE;
     if (r->woken || (is_limited && now_ns < after(r->woken_ns, WAKE_MS)))
         return;

@@ -49,7 +49,15 @@ enum ssh_retry_result {
     SSH_ATTEMPT_WORKED,
     SSH_ATTEMPT_UNANSWERED, /* the host is off or unreachable, so it has counted nothing */
     SSH_ATTEMPT_FAILED,     /* the connection was rejected, or the session was of no use */
-    SSH_ATTEMPT_REFUSED,    /* the login was refused */
+    /* The connection closed during the login. PAM refuses in this way, but sshd may also have been
+     * stopped, so only a repetition counts as a refusal. */
+    SSH_ATTEMPT_CLOSED,
+    SSH_ATTEMPT_REFUSED, /* the login was refused */
+};
+
+enum ssh_retry_sign {
+    SSH_SIGN_RUNNING, /* the host may be running, which does not help against a refused login */
+    SSH_SIGN_CHANGED, /* its server has restarted, or the credentials or the host key are new */
 };
 
 /* The history of one host. All zero means that there was no attempt. Lists begin with the newest
@@ -77,6 +85,6 @@ void ssh_retry_begin(struct ssh_retry *r, uint64_t now_ns);
 void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t now_ns,
                    uint64_t random);
 /* Report a sign that the next attempt may work, which ends the pause if the limits have room. */
-void ssh_retry_wake(struct ssh_retry *r, uint64_t now_ns);
+void ssh_retry_wake(struct ssh_retry *r, enum ssh_retry_sign sign, uint64_t now_ns);
 
 #endif

@@ -52,8 +52,10 @@ static bool is_refusal(enum rc rc)
  * would restart it within seconds, until fail2ban bans this machine. */
 static bool is_refused_service(const struct server_conn *u)
 {
-    return u->history.result == SSH_ATTEMPT_REFUSED && u->history.host == SSH_HOST_DEFENDED &&
-           u->tunnel->opt.reconnect && environment_get("NOTIFY_SOCKET");
+    const enum ssh_retry_result result = u->history.result;
+    return (result == SSH_ATTEMPT_REFUSED || result == SSH_ATTEMPT_CLOSED) &&
+           u->history.host == SSH_HOST_DEFENDED && u->tunnel->opt.reconnect &&
+           environment_get("NOTIFY_SOCKET");
 }
 
 static bool tries_again(const struct server_conn *u, enum rc rc)

@@ -7,7 +7,7 @@ import time
 
 from harness import WAIT_S, check, has, same, test, wait_for
 from hosts import Site
-from ssh_site import HEALTH, eventually, refused, with_client
+from ssh_site import ETCDCTL, HEALTH, eventually, refused, with_client
 
 DENY = ("printf '%s\\n' 'account [success=1 default=ignore] pam_succeed_if.so user = root' "
         "'account requisite pam_deny.so' | cat - /etc/pam.d/sshd >pam && cp pam /etc/pam.d/sshd")
@@ -63,7 +63,7 @@ def rejected_command(scratch):
     check(rejected(site, "one", "app") <= 2, rejected(site, "one", "app"))
 
 
-@test("a login that PAM refuses is not repeated by a command or by a member", tier="ci")
+@test("a login that PAM refuses is not repeated by a command, and only once by a member", tier="ci")
 def refused_by_pam(scratch):
     site = with_client(scratch, "one", "two", "three")
     sshd = site.sshd["two"]
@@ -77,13 +77,27 @@ def refused_by_pam(scratch):
             "closed the connection during the login", "moat doctor")
     same(logins("app"), 1)
     cut_sessions(site, "two", "three")
-    wait_for(lambda: logins("three"), 2 * WAIT_S, "the member's login")
+    # sshd also closes a connection when it is stopped, so a member tries once more.
+    wait_for(lambda: logins("three") == 2, 2 * WAIT_S, "the member's logins")
     time.sleep(OBSERVE_S + 2)
-    same(logins("three"), 1)
+    same(logins("three"), 2)
     has(site.log("three"), "sshd on 10.0.0.2 closed the connection during the login")
     # The connection from the restarted member ends a pause of five minutes.
     site.sh("two", "sed -i 1,2d /etc/pam.d/sshd && systemctl restart moat")
     eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")
+
+
+@test("a login that is refused because the machine boots is repeated soon", tier="ci")
+def booting(scratch):
+    site = with_client(scratch, "one")
+    site.sh("app", "moat join --ssh --listen 12379 && moat ctl put a 1")
+    site.sh("one", "echo 'System is booting up.' >/run/nologin && "
+                   "sed -i '1i account required pam_nologin.so' /etc/pam.d/sshd")
+    cut_sessions(site, "one", "app")
+    wait_for(lambda: site.run("app", f"{ETCDCTL} --command-timeout 1s get a")[0] != 0 and
+             "by PAM account configuration" in site.sshd["one"].log(), WAIT_S, "a refusal")
+    site.sh("one", "rm /run/nologin")
+    wait_for(lambda: site.run("app", f"{ETCDCTL} get a")[0] == 0, 2 * WAIT_S, "the local port")
 
 
 @test("a tunnel keeps within sshd's limits unless it is exempt, and its service does not exit on a refusal",

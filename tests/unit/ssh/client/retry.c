@@ -109,7 +109,7 @@ static struct program *start(struct world *w, enum ssh_retry_share share)
 
 static void member_returns(struct world *w)
 {
-    ssh_retry_wake(&w->programs[0].retry, w->now_ms * NS_PER_MS);
+    ssh_retry_wake(&w->programs[0].retry, SSH_SIGN_CHANGED, w->now_ms * NS_PER_MS);
 }
 
 static void a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked(void **state)
@@ -212,13 +212,30 @@ static void a_restart_after_a_repair_ends_the_pause_after_a_refusal(void **state
         world_init(&w, s, SSH_ATTEMPT_REFUSED);
         const struct program *member = start(&w, SSH_SHARE_MEMBER);
         run(&w, 2);
-        member_returns(&w); /* the boot that has caused the refusal */
-        run(&w, s);
+        member_returns(&w);                /* the boot that has caused the refusal */
+        for (uint64_t i = 0; i < s; i++) { /* the member keeps sending its hello */
+            ssh_retry_wake(&w.programs[0].retry, SSH_SIGN_RUNNING, w.now_ms * NS_PER_MS);
+            run(&w, 1);
+        }
         w.sshd = SSH_ATTEMPT_WORKED;
         member_returns(&w);
         run_ms(&w, STEP_MS);
         assert_true(member->connected);
     }
+}
+
+static void a_connection_that_closes_during_two_logins_counts_as_refused(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_CLOSED);
+    start(&w, SSH_SHARE_MEMBER);
+    run(&w, 10);
+    assert_int_equal(w.attempts, 1);
+    run(&w, 2);
+    assert_int_equal(w.attempts, 2);
+    run(&w, 290);
+    assert_int_equal(w.attempts, 2);
 }
 
 static void sessions_that_end_at_once_leave_room_for_the_administrator(void **state)
@@ -280,6 +297,7 @@ int main(void)
         cmocka_unit_test(refused_logins_of_a_machine_cause_no_ban),
         cmocka_unit_test(a_member_that_restarts_in_a_loop_causes_no_ban),
         cmocka_unit_test(a_restart_after_a_repair_ends_the_pause_after_a_refusal),
+        cmocka_unit_test(a_connection_that_closes_during_two_logins_counts_as_refused),
         cmocka_unit_test(sessions_that_end_at_once_leave_room_for_the_administrator),
         cmocka_unit_test(a_silent_host_or_a_hub_is_retried_quickly_for_two_minutes),
         cmocka_unit_test(an_exempt_host_is_always_retried_quickly),
