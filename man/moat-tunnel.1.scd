@@ -62,7 +62,7 @@ forward is only a warning, unless *ExitOnForwardFailure* is set.
 
 With *-N*, moat reconnects when the SSH connection is lost. If the host is a hub or does not answer, the tunnel tries
 more than once a second for two minutes, and then about twice a minute. If the host runs sshd, the tunnel keeps within
-the limits of ufw and fail2ban: it tries at once and after 1 second, then every 16 to 35 seconds, and every 5 minutes
+the limits of ufw and fail2ban: it tries at once and after 1 second, then every 16 to 35 seconds, and every 12 minutes
 after a refused login. Set *MOAT_SSH_EXEMPT=1* if the host has no such limits for this machine; the tunnel then always
 retries quickly. If the host reports too many connections, moat waits at least 5 seconds between attempts.
 

@@ -17,7 +17,7 @@
 #include "ssh/client/bastion.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
-#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 6 minutes."
+#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 12 minutes."
 
 struct publishing {
     struct node *n;

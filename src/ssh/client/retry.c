@@ -18,11 +18,12 @@
 
 static const struct share {
     uint32_t pause_ms;
-    uint32_t refusals; /* in SSH_RETRY_REFUSAL_WINDOW_MS, without a wake */
+    uint32_t refusal_pause_ms;
+    uint32_t refusals_max; /* like SSH_RETRY_REFUSALS_MAX */
 } shares[] = {
-    [SSH_SHARE_CLIENT] = {SSH_RETRY_CLIENT_MS, 2},
-    [SSH_SHARE_MEMBER] = {SSH_RETRY_MEMBER_MS, 2},
-    [SSH_SHARE_BESIDE_MEMBER] = {SSH_RETRY_BESIDE_MEMBER_MS, 1},
+    [SSH_SHARE_CLIENT] = {SSH_RETRY_CLIENT_MS, SSH_RETRY_REFUSAL_WINDOW_MS, 2},
+    [SSH_SHARE_MEMBER] = {SSH_RETRY_MEMBER_MS, SSH_RETRY_REFUSAL_WINDOW_MS, SSH_RETRY_REFUSALS_MAX},
+    [SSH_SHARE_BESIDE_MEMBER] = {SSH_RETRY_BESIDE_MEMBER_MS, SSH_RETRY_BESIDE_REFUSAL_MS, 2},
 };
 
 /* An event that has never happened delays nothing. */
@@ -51,10 +52,12 @@ static uint64_t refusal_due_ns(const struct ssh_retry *r, const struct share *sh
     if (r->host != SSH_HOST_DEFENDED)
         return r->woken ? 0
                         : after(r->ended_ns, min_u64(r->refusals, REFUSAL_STEPS) * REFUSAL_STEP_MS);
-    /* The regular attempts leave room for one more in each window. */
-    uint64_t room_ns = after(r->refusals_ns[share->refusals], SSH_RETRY_REFUSAL_WINDOW_MS);
-    uint64_t regular_ns = after(r->ended_ns, SSH_RETRY_REFUSAL_WINDOW_MS / share->refusals);
-    return max_u64(room_ns, r->woken ? burst_due_ns(r) : regular_ns);
+    const uint64_t regular_ns = after(r->ended_ns, share->refusal_pause_ms);
+    const uint64_t room_ns =
+        after(r->refusals_ns[share->refusals_max - 1], 2ull * SSH_RETRY_REFUSAL_WINDOW_MS);
+    if (!r->woken)
+        return regular_ns;
+    return min_u64(regular_ns, max_u64(burst_due_ns(r), room_ns));
 }
 
 static bool is_quick(const struct ssh_retry *r)

@@ -5,7 +5,8 @@
  *
  * - `ufw limit` rejects the sixth connection in 30 s. A rejected connection counts twice, so the
  *   block ends only if there were at most two attempts in the last 30 s.
- * - fail2ban bans an address at the fifth refused login in 10 minutes, and cuts its sessions.
+ * - fail2ban bans an address at the fifth refused login in 10 minutes, and cuts its sessions. It
+ *   scales an older count down instead of dropping it, so four refusals last almost 12 minutes.
  * - OpenSSH's PerSourcePenalties blocks an address that collects penalties faster than they expire.
  *
  * Processes share no state. Instead, each kind of program keeps to a fixed share of the limits. */
@@ -17,10 +18,10 @@
 
 /* The two windows are a little longer than those of ufw and fail2ban. */
 #define SSH_RETRY_WINDOW_MS         31000u
-#define SSH_RETRY_REFUSAL_WINDOW_MS 610000u
+#define SSH_RETRY_REFUSAL_WINDOW_MS 720000u
 /* An early attempt is made only if fewer than this many were made in SSH_RETRY_WINDOW_MS. */
 #define SSH_RETRY_BURST 4u
-/* refused logins in SSH_RETRY_REFUSAL_WINDOW_MS, including one for ssh_retry_wake */
+/* ssh_retry_wake has no effect after this many refused logins in two of the longer windows. */
 #define SSH_RETRY_REFUSALS_MAX 3u
 /* For this long, a host whose defences do not see the attempts is retried quickly. */
 #define SSH_RETRY_QUICK_S      120u
@@ -30,6 +31,8 @@
 #define SSH_RETRY_MEMBER_MS        10500u
 #define SSH_RETRY_CLIENT_MS        16000u
 #define SSH_RETRY_BESIDE_MEMBER_MS 45000u
+/* A program beside a member mostly uses that member, and can wait this long after a refusal. */
+#define SSH_RETRY_BESIDE_REFUSAL_MS 1800000u
 /* After this long without a success, all programs but a member's server double their pause. */
 #define SSH_RETRY_LONG_S 60u
 

@@ -122,7 +122,7 @@ static void on_closed(void *arg, enum rc rc, const char *why)
         notify(t, NOTIFY_READY);
     if (u->history.refusals == 1 && u->history.host == SSH_HOST_DEFENDED)
         tunnel_log(t, SSHCONF_LOG_INFO,
-                   "Reconnecting to %s in 5 minutes or more, to avoid a ban. To try now, restart "
+                   "Reconnecting to %s in 12 minutes, to avoid a ban. To try now, restart "
                    "the tunnel.",
                    u->host->alias);
     else if (u->failures == 1)

@@ -82,7 +82,7 @@ def refused_by_pam(scratch):
     time.sleep(OBSERVE_S + 2)
     same(logins("three"), 2)
     has(site.log("three"), "sshd on 10.0.0.2 closed the connection during the login")
-    # The connection from the restarted member ends a pause of five minutes.
+    # The connection from the restarted member ends a pause of 12 minutes.
     site.sh("two", "sed -i 1,2d /etc/pam.d/sshd && systemctl restart moat")
     eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")
 
@@ -114,7 +114,7 @@ def tunnels(scratch):
     site.start("polite", tunnel.format("")).logs("Connection refused")
     site.start("exempt", tunnel.format("MOAT_SSH_EXEMPT=1"))
     service = site.start("service", tunnel.format("NOTIFY_SOCKET=@none"))
-    service.logs("Permission denied", "in 5 minutes or more")
+    service.logs("Permission denied", "in 12 minutes")
     wait_for(lambda: rejected(site, "gate", "exempt") > 12, WAIT_S, "quick attempts")
     count = rejected(site, "gate", "polite")
     check(count <= 2 + (time.monotonic() - begun) / 16, count)

@@ -34,7 +34,7 @@ struct world {
     uint64_t now_ms;
     enum ssh_retry_result sshd; /* the answer to a connection that passes the firewall */
     struct events counted;      /* by ufw */
-    struct events refusals;
+    uint64_t refusals, first_ms, last_ms; /* fail2ban's record */
     unsigned attempts, blocked;
     bool banned;
     struct program programs[3];
@@ -65,14 +65,30 @@ static bool passes_ufw(struct world *w)
     return false;
 }
 
+/* fail2ban keeps no list of times. It scales its count to the last 10 minutes, and rounds it. */
+static void count_refusal(struct world *w)
+{
+    const uint64_t find_ms = 600000;
+    if (w->now_ms - w->last_ms > find_ms) {
+        w->refusals = 0;
+        w->first_ms = w->now_ms;
+    }
+    const uint64_t span_ms = w->now_ms - w->first_ms;
+    if (span_ms > find_ms) {
+        w->refusals = (w->refusals * find_ms + span_ms / 2) / span_ms;
+        w->first_ms = w->now_ms - find_ms;
+    }
+    w->last_ms = w->now_ms;
+    w->banned |= ++w->refusals >= 5;
+}
+
 static void attempt(struct world *w, struct program *p)
 {
     enum ssh_retry_result result = w->sshd;
     if (result != SSH_ATTEMPT_UNANSWERED && !passes_ufw(w))
         result = SSH_ATTEMPT_FAILED;
     if (result == SSH_ATTEMPT_REFUSED)
-        add(&w->refusals, w->now_ms);
-    w->banned |= recent(&w->refusals, w->now_ms, 600) >= 5;
+        count_refusal(w);
     w->attempts++;
     if (p->last_ms && w->now_ms - p->last_ms > p->longest_pause_ms)
         p->longest_pause_ms = w->now_ms - p->last_ms;
@@ -174,18 +190,21 @@ static void a_block_ends_although_all_programs_of_a_machine_keep_trying(void **s
 static void refused_logins_of_a_machine_cause_no_ban(void **state)
 {
     (void)state;
-    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+    for (uint64_t seed = 0; seed < 4 * SEEDS; seed++) {
         struct world w;
         world_init(&w, seed, SSH_ATTEMPT_REFUSED);
         start(&w, seed % 2 ? SSH_SHARE_MEMBER : SSH_SHARE_CLIENT);
-        while (w.n < (seed % 2 ? 3u : 2u)) {
+        while (w.n < (seed % 4 == 1 ? 3u : 2u)) {
             run(&w, rng_below(&w.rng, 600));
             start(&w, seed % 2 ? SSH_SHARE_BESIDE_MEMBER : SSH_SHARE_CLIENT);
         }
+        run(&w, rng_below(&w.rng, 1500));
+        if (w.n < 3) /* an operator restarts the program */
+            w.programs[0].retry = (struct ssh_retry){0};
         run(&w, HOUR_S);
         assert_false(w.banned);
         w.sshd = SSH_ATTEMPT_WORKED;
-        run(&w, 306);
+        run(&w, 721);
         assert_true(w.programs[0].connected);
     }
 }
@@ -207,7 +226,7 @@ static void a_member_that_restarts_in_a_loop_causes_no_ban(void **state)
 static void a_restart_after_a_repair_ends_the_pause_after_a_refusal(void **state)
 {
     (void)state;
-    for (uint64_t s = 1; s < 300; s += 7) {
+    for (uint64_t s = 1; s < 700; s += 17) {
         struct world w;
         world_init(&w, s, SSH_ATTEMPT_REFUSED);
         const struct program *member = start(&w, SSH_SHARE_MEMBER);
@@ -234,7 +253,7 @@ static void a_connection_that_closes_during_two_logins_counts_as_refused(void **
     assert_int_equal(w.attempts, 1);
     run(&w, 2);
     assert_int_equal(w.attempts, 2);
-    run(&w, 290);
+    run(&w, 700);
     assert_int_equal(w.attempts, 2);
 }
 
