@@ -71,6 +71,7 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
 {
     struct slice bearer = SLICE_LIT("Bearer ");
     struct slice token = o->token;
+    const struct slice holder = o->conn ? http_conn_peer(o->conn)->name : (struct slice){0};
     if (slice_has_prefix_fold(token, bearer))
         token = slice_skip(token, bearer.n);
     if (call_takes_one(call)) {
@@ -78,6 +79,7 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
             call->token = arena_copy(&call->arena, token);
         if (o->name.n > 0)
             call->name = arena_copy(&call->arena, o->name);
+        call->holder = slice_eq(holder, o->name) ? call->name : arena_copy(&call->arena, holder);
         /* Copy the peer's address too. A failed login needs the address, and the client may have
          * disconnected by then. */
         if (o->internal || o->method->spec->secret)
@@ -87,12 +89,14 @@ void metadata_keep_names(struct rpc_call *call, const struct rpc_opening *o)
     struct buf *names = &call->in.names;
     /* The extra byte keeps names->p non-NULL, so that an empty token differs from a missing
      * token. */
-    buf_reserve(names, token.n + o->peer.n + o->name.n + 1);
+    buf_reserve(names, token.n + o->peer.n + o->name.n + holder.n + 1);
     buf_append_slice(names, token);
     buf_append_slice(names, o->peer);
     buf_append_slice(names, o->name);
+    buf_append_slice(names, holder);
     if (token.p)
         call->token = slice_of(names->p, token.n);
     call->in.peer = slice_of(names->p + token.n, o->peer.n);
     call->name = slice_of(names->p + token.n + o->peer.n, o->name.n);
+    call->holder = slice_of(call->name.p + call->name.n, holder.n);
 }

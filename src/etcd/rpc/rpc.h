@@ -72,6 +72,9 @@ struct rpc_call {
     /* The common name of the client certificate; empty if it names no user. Valid for the lifetime
      * of the call. */
     struct slice name;
+    /* The name in the connection's certificate, also if a request header keeps it from being the
+     * caller's. Use it only to restrict a call. Valid for the lifetime of the call. */
+    struct slice holder;
     bool needs_leader; /* metadata "hasleader: true" (clientv3's WithRequireLeader) */
     bool json;         /* the call came through the JSON gateway */
     void *user;        /* for use by a streaming method; initially NULL */

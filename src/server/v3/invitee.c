@@ -6,23 +6,30 @@
 #define USER_PREFIX "invite-" /* followed by the invitation's ID */
 #define ID_LEN      8u
 
-/* Return the ID of the invitation, or an empty slice if the caller is not a token's user. Such a
- * user has no password, so a call with a login token belongs to another user. */
-static struct slice invitation_of(const struct rpc_call *call)
+static bool is_invitee(struct slice name)
 {
     const struct slice prefix = SLICE_LIT(USER_PREFIX);
-    if (call->token.p || call->name.n != prefix.n + ID_LEN || !slice_has_prefix(call->name, prefix))
-        return (struct slice){0};
-    const struct slice id = slice_skip(call->name, prefix.n);
-    for (size_t i = 0; i < id.n; i++)
-        if (!memchr("0123456789abcdef", id.p[i], 16))
-            return (struct slice){0};
-    return id;
+    if (name.n != prefix.n + ID_LEN || !slice_has_prefix(name, prefix))
+        return false;
+    for (size_t i = prefix.n; i < name.n; i++)
+        if (!memchr("0123456789abcdef", name.p[i], 16))
+            return false;
+    return true;
+}
+
+/* Return the token's user that has made the call, or an empty slice. The certificate decides, since
+ * a write without a valid user is denied only after Raft has stored it. A trusted proxy passes on
+ * the name in its client's certificate. */
+static struct slice invitee_of(const struct rpc_call *call)
+{
+    if (is_invitee(call->holder))
+        return call->holder;
+    return is_invitee(call->name) ? call->name : (struct slice){0};
 }
 
 static bool is_message_key(struct rpc_call *call, struct slice key, const char *kind)
 {
-    const struct slice id = invitation_of(call);
+    const struct slice id = slice_skip(invitee_of(call), strlen(USER_PREFIX));
     return slice_is(key, arena_printf(&call->arena, MAILBOX_INVITE_PREFIX "%.*s/%s", (int)id.n,
                                       (const char *)id.p, kind));
 }
@@ -62,9 +69,9 @@ static bool is_enrolment_write(struct rpc_call *call, struct slice message)
 
 bool invitee_admit(struct api *a, struct rpc_call *call, struct slice message)
 {
-    if (!a->opt.has_invitations || invitation_of(call).n == 0 ||
-        call_is_method(call, METHOD_RANGE) || call_is_method(call, METHOD_MEMBER_LIST) ||
-        call_is_method(call, METHOD_STATUS) || call->method->spec->stateless)
+    if (!a->opt.has_invitations || invitee_of(call).n == 0 || call_is_method(call, METHOD_RANGE) ||
+        call_is_method(call, METHOD_MEMBER_LIST) || call_is_method(call, METHOD_STATUS) ||
+        call->method->spec->stateless)
         return true;
     if (!is_enrolment_write(call, message)) {
         rpc_fail_etcd(call, ETCD_PERMISSION_DENIED,
@@ -73,7 +80,7 @@ bool invitee_admit(struct api *a, struct rpc_call *call, struct slice message)
         return false;
     }
     /* Count a write when it arrives, so that concurrent writes cannot exceed the total. */
-    struct user_load *u = user_load_of(&a->throttle.users, call->name);
+    struct user_load *u = user_load_of(&a->throttle.users, invitee_of(call));
     size_t bytes = message.n > INVITEE_WRITE_BYTES_MIN ? message.n : INVITEE_WRITE_BYTES_MIN;
     if (u->invitee_bytes + bytes > INVITEE_TOTAL_BYTES_MAX) {
         rpc_fail(call, GRPC_FAILED_PRECONDITION, "moat: the invitation token was used too often",

@@ -2,15 +2,20 @@
  *
  * Clients can keep the lists out of the cluster's keys, for example by filling the quota, and a
  * member with a full disk does not apply the keys. Neither prevents a delivery. */
+#include "core/base/compare.h"
 #include "core/base/fnv.h"
 #include "core/base/text.h"
-#include "net/fetch/get.h"
+#include "net/fetch/request.h"
 #include "setup/attendant/inner.h"
 #include "wire/crl_offer.h"
 
-#define ASK_MS   3000u /* for each member, including a login to its sshd */
+#define ASK_MS   3000u /* for all members at once, including the logins to their sshd */
 #define POLL_MS  50u
 #define RETRY_MS 2000u /* so that a member that returns has the lists within 10 s */
+/* While the lists are published, an absent member needs a delivery only if its disk is full. */
+#define ABSENT_MS_MIN 5000u
+#define ABSENT_MS_MAX 60000u
+#define ANSWER_MAX    4096u
 
 struct offer {
     const char *lists[CA_ROLE_COUNT];
@@ -58,40 +63,77 @@ static enum outcome read_answer(const char *url, struct slice line, struct err *
     return REFUSED;
 }
 
-static enum outcome send_through(struct turn *t, struct blocking_loop *loop, const char *url,
-                                 struct slice offer, struct err *why)
+struct recipient {
+    const char *url;
+    struct fetch_request *request;
+    uint64_t ask_ns; /* when the next request is due, or BLOCKING_FOREVER */
+    struct buf line; /* the last answer */
+};
+
+/* Send or finish the member's request. Returns false if nothing more is expected of the member. */
+static bool advance(struct recipient *r, struct blocking_loop *loop,
+                    const struct fetch_request_options *post)
 {
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
-    AUTO(buf_fini) struct buf line = {0};
-    struct err ignored = {0};
+    if (blocking_now_ns() >= r->ask_ns) {
+        AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
+        fetch_endpoint_parse(slice_str(r->url), &at);
+        r->request = fetch_request_new(loop->io, &at, post);
+        r->ask_ns = BLOCKING_FOREVER;
+    }
+    if (r->request && r->request->rc != RC_AGAIN) {
+        if (r->request->rc == RC_OK) {
+            const struct slice line = buf_slice(&r->request->body);
+            buf_clear(&r->line);
+            buf_append_slice(&r->line, line);
+            if (slice_is(line, CRL_OFFER_VERIFYING) || slice_is(line, CRL_OFFER_STORING))
+                r->ask_ns = blocking_deadline(POLL_MS);
+        }
+        fetch_request_free(r->request);
+        r->request = NULL;
+    }
+    return r->request || r->ask_ns != BLOCKING_FOREVER;
+}
+
+/* Ask the members that have not answered yet, all at once, so that a silent one delays no other. */
+static void send_through(struct turn *t, struct blocking_loop *loop, struct recipient *all,
+                         size_t n, struct slice offer)
+{
     const uint64_t deadline_ns = blocking_deadline(ASK_MS);
     const struct tls_options files = identity_options(&t->a->identity);
-    const struct fetch_get_options post = {CRL_OFFER_PATH, offer, tls_new(&files, &ignored)};
-    fetch_endpoint_parse(slice_str(url), &at);
-    for (bool again = true; again;) {
-        AUTO(buf_fini) struct buf next = {0};
-        if (fetch_get(loop, &at, &post, deadline_ns, &next, &ignored) != RC_OK)
+    const struct fetch_request_options post = {.method = "POST",
+                                               .target = SLICE_LIT(CRL_OFFER_PATH),
+                                               .content_type = "application/json",
+                                               .body = offer,
+                                               .response_max = ANSWER_MAX,
+                                               .tls = tls_new(&files, &(struct err){0})};
+    for (size_t k = 0; k < n; k++)
+        all[k].ask_ns = all[k].line.n == 0 ? 0 : BLOCKING_FOREVER;
+    while (blocking_now_ns() < deadline_ns && calls_pause(loop, 0) == RC_OK) {
+        uint64_t wake_ns = deadline_ns;
+        bool busy = false;
+        for (size_t k = 0; k < n; k++) {
+            busy |= advance(&all[k], loop, &post);
+            wake_ns = min_u64(wake_ns, all[k].ask_ns);
+        }
+        if (!busy)
             break;
-        buf_clear(&line);
-        buf_append_slice(&line, buf_slice(&next));
-        again = (slice_is(buf_slice(&line), CRL_OFFER_VERIFYING) ||
-                 slice_is(buf_slice(&line), CRL_OFFER_STORING)) &&
-                calls_pause(loop, blocking_deadline(POLL_MS)) == RC_OK;
+        (void)blocking_loop_wait(loop, wake_ns, -1);
+    }
+    for (size_t k = 0; k < n; k++) {
+        fetch_request_free(all[k].request);
+        all[k].request = NULL;
     }
     tls_destroy(post.tls);
-    return read_answer(url, buf_slice(&line), why);
 }
 
 /* A member whose host key is unknown here may have an open port. */
-static enum outcome send_to(struct turn *t, const char *url, struct slice offer, struct err *why)
+static void send_to(struct turn *t, struct recipient *all, size_t n, struct slice offer)
 {
     CA_CALLER_SCOPE;
     struct blocking_loop *loop = ssh_url_loop(t);
-    enum outcome o = send_through(t, loop, url, offer, why);
-    if (o != UNREACHABLE || loop == &t->a->loop)
-        return o;
-    *why = (struct err){0};
-    return send_through(t, &t->a->loop, url, offer, why);
+    send_through(t, loop, all, n, offer);
+    if (loop != &t->a->loop)
+        send_through(t, &t->a->loop, all, n, offer);
 }
 
 /* A member without a client URL has never started, and gets the lists when it joins. */
@@ -110,11 +152,15 @@ static void send_to_all(struct turn *t, struct slice offer)
     struct delivery *d = &t->a->delivery;
     const struct texts urls = list_members(t);
     size_t counts[STORED + 1] = {0};
+    struct recipient all[TEXTS_MAX] = {0};
+    for (size_t k = 0; k < urls.n; k++)
+        all[k].url = urls.v[k];
+    send_to(t, all, urls.n, offer);
     d->missing = (struct err){0};
     for (size_t k = 0; k < urls.n; k++) {
         struct err why = {0};
-        enum outcome o =
-            calls_pause(&t->a->loop, 0) == RC_OK ? send_to(t, urls.v[k], offer, &why) : UNREACHABLE;
+        const enum outcome o = read_answer(all[k].url, buf_slice(&all[k].line), &why);
+        buf_fini(&all[k].line);
         counts[o]++;
         if (o < UNSTORED)
             err_set(&d->missing, RC_TIMEOUT, "%s", why.text);
@@ -124,14 +170,19 @@ static void send_to_all(struct turn *t, struct slice offer)
     d->unstored = counts[UNSTORED] > 0 || (d->unstored && counts[UNREACHABLE] > 0);
     /* Without the member list, a learner may have been left out. */
     d->complete = counts[STORED] == urls.n && t->members.header;
+    d->absent = counts[UNREACHABLE] > 0 || (d->absent && !t->members.header);
     d->due_ns = blocking_deadline(RETRY_MS);
+    d->absent_due_ns = blocking_deadline(backoff_next(&d->backoff, ABSENT_MS_MIN, ABSENT_MS_MAX));
 }
 
-/* A member that could not store the lists needs them again after a restart. Any other member that
- * was missed can read them from the cluster's keys, as long as they are published. */
+/* A member that could not store the lists needs them again after a restart. An absent member can
+ * usually read published lists from the cluster's keys, so it is tried less often: each attempt can
+ * be an SSH login, and can hold up the attendant for ASK_MS. */
 static bool is_retry_due(const struct delivery *d, bool published)
 {
-    return !d->complete && (d->unstored || !published) && blocking_now_ns() >= d->due_ns;
+    if (d->unstored || !published)
+        return !d->complete && blocking_now_ns() >= d->due_ns;
+    return d->absent && blocking_now_ns() >= d->absent_due_ns;
 }
 
 void delivery_run(struct turn *t, bool published)
@@ -149,6 +200,8 @@ void delivery_run(struct turn *t, bool published)
     if (lists == d->lists && !is_retry_due(d, published))
         return;
     const size_t before = lists == d->lists ? d->reached : 0;
+    if (lists != d->lists)
+        backoff_reset(&d->backoff);
     d->lists = lists;
     send_to_all(t, buf_slice(&offer));
     if (!published && d->reached > before)

@@ -20,13 +20,16 @@
 
 /* ---- turn.c ---- */
 
-struct delivery {       /* the last attempt of delivery.c */
-    uint64_t lists;     /* a hash of the revocation lists that were sent */
-    uint64_t due_ns;    /* when the same lists are sent again */
-    size_t members;     /* 0 if there was no attempt */
-    size_t reached;     /* the members that use the lists */
-    bool complete;      /* every member has stored the lists */
-    bool unstored;      /* a member could not write the lists to its disk */
+struct delivery {           /* the last attempt of delivery.c */
+    uint64_t lists;         /* a hash of the revocation lists that were sent */
+    uint64_t due_ns;        /* when the same lists are sent again */
+    size_t members;         /* 0 if there was no attempt */
+    size_t reached;         /* the members that use the lists */
+    bool complete;          /* every member has stored the lists */
+    bool unstored;          /* a member could not write the lists to its disk */
+    bool absent;            /* a member has not answered */
+    uint64_t absent_due_ns; /* replaces due_ns while the lists are published */
+    struct backoff backoff;
     struct err missing; /* why the first other member does not use them */
 };
 

@@ -38,10 +38,10 @@ def client(directory):
     return credential(f"{directory}/cert.pem", f"{directory}/key.pem")
 
 
-def post(address, tls, path, **fields):
+def post(address, tls, path, headers=(), **fields):
     link = http.client.HTTPSConnection(*address, context=tls, timeout=WAIT_S, source_address=(STANDBYS, 0))
     with contextlib.closing(link):
-        link.request("POST", path, json.dumps(fields))
+        link.request("POST", path, json.dumps(fields), dict(headers))
         response = link.getresponse()
         return response.status, response.read().decode()
 
@@ -336,6 +336,18 @@ for situation, row in TABLE.items():
         lambda scratch, row=row: run_row(scratch, *row))
 
 
+@test("a member that returns with a full disk gets a revocation that was published in its absence", tier="ci")
+def returns_with_full_disk(scratch):
+    cluster = Cluster(scratch).build()
+    app = [(enrolled(cluster, "app"), 0)]
+    with full_member_disk(cluster):
+        cluster.stop_member(cluster.c)
+        cluster.sh("moat pki revoke app --dir a/ca")
+        enrolled(cluster, "other")  # by now, the attendant has tried to send the lists
+        cluster.start_member(cluster.c)
+        cluster.await_refusal(app)
+
+
 @test("a revocation works although a thief has deleted the CA's user, and a remote one says what to do",
       tier="ci")
 def thief(scratch):
@@ -437,6 +449,15 @@ def unused_token(scratch):
             ("kv/txn", {"success": [{"request_txn": {"success": [other]}}]})):
         has(post(member.address, tls, "/v3/" + path, **fields)[1], "permission denied")
     has(cluster.sh("moat ctl lease list"), f"{int(lease):x}")
+
+    def raft_index():
+        return json.loads(post(member.address, client("a/client"), "/v3/maintenance/status")[1])["raftIndex"]
+
+    before = int(raft_index())
+    for header in ("Origin", "https://127.0.0.1"), ("Grpcgateway-Accept", "*/*"), ("Authorization", "a.1"):
+        for _ in range(20):
+            check(put(member, tls, "/a", b"x", headers=[header])[0] != 200, header)
+    check(int(raft_index()) < before + 20, "the denied writes have gone through Raft")
     answers = [put(member, tls, box + "request", b"x" * 30000) for _ in range(10)]
     same([status for status, _ in answers], [200] * 8 + [400] * 2)
     has(answers[-1][1], "the invitation token was used too often")
