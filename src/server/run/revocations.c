@@ -9,6 +9,7 @@
 #include "wire/mailbox.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define NUMBER_METRIC    "moat_tls_crl_number"
 #define WARNINGS_BURST   10u
@@ -48,7 +49,11 @@ static void save(struct job *job)
     published_write(f->set, &text);
     if (atomic_file_make_dir(f->dir, &f->err) == RC_OK)
         f->err.rc = atomic_file_write(f->file, buf_slice(&text), ATOMIC_FILE_PUBLIC, &f->err);
-    (void)!atomic_file_write(f->copy, buf_slice(&text), ATOMIC_FILE_PUBLIC, NULL);
+    /* A member's sshd reads the copy, but a read-only --pki directory is permitted. */
+    struct err why = {0};
+    if (atomic_file_write(f->copy, buf_slice(&text), ATOMIC_FILE_PUBLIC, &why) != RC_OK &&
+        f->err.rc == RC_OK && access(f->config->opt.auto_tls.issuer, W_OK) == 0)
+        f->err = why;
 }
 
 static void on_saved(struct job *job)

@@ -173,6 +173,20 @@ def not_stored(scratch):
     same(stored.read_bytes(), crl)
 
 
+@test("a failed write of the list's copy in the --pki directory is logged and repeated")
+def copy_not_stored(scratch):
+    site = Site(scratch, 1)
+    copy = Path(site.first.pki, "published-client-crl.pem")
+    copy.mkdir()
+    crl = site.revoke("ann")
+    site.put(CLIENTS, crl)
+    site.first.logs("tls.crl_not_stored", str(copy))
+    copy.rmdir()
+    site.first.process.send_signal(signal.SIGHUP)  # instead of waiting for the timer
+    wait_for(copy.is_file, WAIT_S, "the copy")
+    same(copy.read_bytes(), crl)
+
+
 @test("a member that catches up by a snapshot applies the list in it")
 def by_snapshot(scratch):
     site = Site(scratch, 3, "--snapshot-count", "10", "--snapshot-catchup-entries", "5")
