@@ -13,9 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#define RECORD_FILE  "sshd-failure"
-#define RECORD_BYTES 1024u
-#define DEFAULT_PORT 22u
+#define RECORD_FILE     "sshd-failure"
+#define RECORD_BYTES    1024u
+#define DEFAULT_PORT    22u
+#define NOLOGIN_FILE    "/run/nologin"
+#define NOLOGIN_S       120 /* an older file is no longer a sign of a boot or a shutdown */
+#define DROPPED_RETRY_S 5u
 
 static const struct {
     const char *name;
@@ -68,6 +71,15 @@ static bool read_record(struct own_sshd_check *c)
     return true;
 }
 
+/* pam_nologin refuses logins while the machine boots or shuts down. */
+static bool is_booting(void)
+{
+    struct timespec now;
+    struct stat st;
+    return stat(NOLOGIN_FILE, &st) == 0 && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
+           st.st_mtime <= now.tv_sec && st.st_mtime > now.tv_sec - NOLOGIN_S;
+}
+
 static enum rc read_file(struct own_sshd_check *c, const char *name, struct buf *out,
                          struct err *err)
 {
@@ -100,6 +112,11 @@ bool own_sshd_prepare(struct own_sshd_check *c)
     }
     if (read_record(c))
         return false;
+    c->postponed = is_booting();
+    if (c->postponed) {
+        c->why = NOLOGIN_FILE " shows that the machine is starting or stopping";
+        return false;
+    }
     if (read_credential(c, &err) != RC_OK ||
         ssh_line_read(slice_str(host.key), &c->published, &err) != RC_OK) {
         c->why = arena_printf(&c->arena, "cannot read the member's SSH keys: %s", err.text);
@@ -128,6 +145,12 @@ static const char *describe_key(struct own_sshd_check *c)
                         (int)type.n, type.p, c->login.host_key_type);
 }
 
+static void on_retry(struct timer *t)
+{
+    struct own_sshd_check *c = CONTAINER_OF(t, struct own_sshd_check, retry);
+    own_login_start(&c->login, c->loop);
+}
+
 static void on_login(struct own_login *l)
 {
     struct own_sshd_check *c = CONTAINER_OF(l, struct own_sshd_check, login);
@@ -135,6 +158,11 @@ static void on_login(struct own_login *l)
     if (not_found && l->port != DEFAULT_PORT) { /* NAT may translate the port too */
         l->port = DEFAULT_PORT;
         own_login_start(l, c->loop);
+        return;
+    }
+    if (l->state == OWN_SSHD_DROPPED && !c->retry.fire) { /* MaxStartups drops at random */
+        c->retry.fire = on_retry;
+        env_after(io_loop_env(c->loop), &c->retry, (uint64_t)DROPPED_RETRY_S * NS_PER_S);
         return;
     }
     const bool other_key =
@@ -174,6 +202,8 @@ bool own_sshd_record(const struct own_sshd_check *c)
 
 void own_sshd_fini(struct own_sshd_check *c)
 {
+    if (timer_active(&c->retry))
+        timer_stop(io_loop_env(c->loop)->timers, &c->retry);
     own_login_cancel(&c->login);
     pki_key_free(c->key);
     c->key = NULL;

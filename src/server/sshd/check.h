@@ -24,6 +24,7 @@ struct own_sshd_check {
     enum own_sshd_state state; /* OWN_SSHD_UNKNOWN if the check is impossible */
     const char *why;           /* one sentence, unless the state is OWN_SSHD_OK */
     unsigned pause_s;          /* if the result is from the record: the time until it expires */
+    bool postponed;            /* the check is impossible only for a short time */
     bool checked;
 
     /* Private. */
@@ -33,6 +34,7 @@ struct own_sshd_check {
     struct buf published; /* the host key */
     bool guessed;         /* the published address is a name, or is behind NAT */
     struct own_login login;
+    struct timer retry; /* repeats a dropped connection once */
 };
 
 /* Read the member's files; may block. Returns false if the result is known without a login. */

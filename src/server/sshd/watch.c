@@ -43,7 +43,7 @@ static unsigned delay_s(const struct own_sshd_watch *w, enum own_sshd_state stat
         return 0;
     if (state == OWN_SSHD_NO_FORWARDING)
         return NO_FORWARDING_S;
-    return state > OWN_SSHD_OK ? OWN_SSHD_SOON_S : OWN_SSHD_INTERVAL_S;
+    return state > OWN_SSHD_OK || w->check.postponed ? OWN_SSHD_SOON_S : OWN_SSHD_INTERVAL_S;
 }
 
 static void finish(struct own_sshd_watch *w)

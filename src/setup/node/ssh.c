@@ -45,6 +45,11 @@ enum rc node_ssh_prepare(struct node *n, const struct plan *p, const char **ssh_
     return rc;
 }
 
+bool node_ssh_is_only_outdated(struct node *n)
+{
+    return sshd_is_only_outdated(describe(n, &n->plan));
+}
+
 enum rc node_ssh_remove(struct node *n)
 {
     struct sshd_setup sshd = describe(n, &n->plan);

@@ -10,6 +10,7 @@ MUST_USE enum rc node_ssh_check(struct node *n, const struct plan *p);
 /* Prepare sshd if the plan needs it. *ssh_host is as in struct message_request. */
 MUST_USE enum rc node_ssh_prepare(struct node *n, const struct plan *p, const char **ssh_host);
 MUST_USE enum rc node_ssh_remove(struct node *n);
+bool node_ssh_is_only_outdated(struct node *n); /* see sshd_is_only_outdated */
 
 /* Let sshd accept these CAs, unless the member has a route. The other members log in as soon as a
  * newcomer is added, and sshd would penalize them for failed logins. */

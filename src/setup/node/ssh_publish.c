@@ -27,6 +27,7 @@ struct publishing {
     struct pb_member_list_response list;
     const char *ssh_host;
     struct route route; /* the newest that is known */
+    struct err failure; /* of the last try_member */
     bool saw_other_key; /* a member's host key is not the one in that route */
 };
 
@@ -44,13 +45,16 @@ static enum rc try_member(struct publishing *p, struct slice url)
     struct slice *kept = arena_alloc(&p->s->arena, sizeof(*kept));
     *kept = url;
     connect_close(&p->c);
+    p->failure = (struct err){0};
     p->c.calls.timeout_ms = MEMBERSHIP_ASK_MS;
     enum rc rc =
-        membership_connect(&p->c, &p->client, (struct url_list){kept, 1}, false, &(struct err){0});
+        membership_connect(&p->c, &p->client, (struct url_list){kept, 1}, false, &p->failure);
     if (rc == RC_OK)
         rc = calls_run_in(&p->c.calls, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
                           &p->s->arena, &p->list);
     p->c.calls.timeout_ms = CALLS_TIMEOUT_MS;
+    if (rc != RC_OK && p->c.calls.client)
+        p->failure = p->c.calls.lost.rc != RC_OK ? p->c.calls.lost : calls_failure(&p->c.calls);
     return rc;
 }
 
@@ -281,9 +285,10 @@ static bool forget_failure(struct node *n)
 /* Members that sshd has refused pause their logins, until this member's server restarts. A restart
  * also closes this member's connections, which another broken sshd may not admit again. It is
  * therefore safe only if the member has no quorum to lose. */
-static enum rc finish_without_quorum(struct publishing *p, bool restart)
+static enum rc finish_without_quorum(struct publishing *p, bool repaired)
 {
     struct node *n = p->n;
+    const bool restart = repaired && service_is_unit(&n->server);
     setup_say("sshd on %s admits the members, and its host key is already published.",
               n->plan.name);
     if (restart && service_restart(&n->server) != RC_OK)
@@ -291,10 +296,18 @@ static enum rc finish_without_quorum(struct publishing *p, bool restart)
     if (restart)
         setup_say("%s had no quorum. Restarted its server, so that the members reconnect now.",
                   n->plan.name);
-    else
+    else if (repaired)
         setup_say(WAIT_NOTE);
     setup_say("If the quorum does not return, run `moat doctor` on each other member.");
     return RC_OK;
+}
+
+/* The client retries a failed TLS handshake until its timeout, but that says nothing about the
+ * quorum. */
+static bool shows_no_quorum(const struct calls *c, enum rc rc)
+{
+    return calls_failed_with(c, ETCD_NO_LEADER) ||
+           (rc == RC_TIMEOUT && !strstr(c->lost.text, "certificate"));
 }
 
 /* Finish the command in a cluster that already uses SSH. */
@@ -303,10 +316,18 @@ static enum rc republish(struct publishing *p, bool changed)
     struct node *n = p->n;
     const bool listed = is_listed(p);
     const bool repaired = listed && (forget_failure(n) || changed);
-    if (try_member(p, membership_local_url(n)) != RC_OK) {
+    const enum rc asked = try_member(p, membership_local_url(n));
+    if (asked != RC_OK && !shows_no_quorum(&p->c.calls, asked)) {
+        const struct err why = p->failure;
+        if (try_others(p) != RC_OK) {
+            setup_advise(p->s, "sshd is set up. To find the cause, run: moat doctor");
+            return err_set(&p->s->err, asked, "cannot ask the server of %s for the members: %s",
+                           n->plan.name, why.text);
+        }
+    } else if (asked != RC_OK) {
         /* The others may be broken too, and each refused login brings a ban closer. */
         if (repaired)
-            return finish_without_quorum(p, service_is_unit(&n->server));
+            return finish_without_quorum(p, true);
         if (try_others(p) != RC_OK)
             return listed && !p->saw_other_key ? finish_without_quorum(p, false) : lack_quorum(p);
     }
@@ -327,6 +348,7 @@ static enum rc publish(struct node *n)
     struct publishing p = {.n = n, .s = n->s, .route = node_ssh_route(n)};
     const bool moves = !p.route.active;
     const bool had_changed = n->s->changed; /* by starting the server */
+    const bool upgrades = !moves && node_ssh_is_only_outdated(n);
     struct plan next = n->plan;
     next.ssh = true;
     enum rc rc = plan_apply_flags(p.s, &next);
@@ -347,7 +369,7 @@ static enum rc publish(struct node *n)
         rc = node_save(n);
     }
     if (rc == RC_OK)
-        rc = moves ? update(&p) : republish(&p, p.s->changed && !had_changed);
+        rc = moves ? update(&p) : republish(&p, p.s->changed && !had_changed && !upgrades);
     connect_close(&p.c);
     profile_fini(&p.client);
     return rc;

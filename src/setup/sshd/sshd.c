@@ -198,10 +198,9 @@ static enum rc verify_script_mode(struct sshd_job *j)
                               ", so sshd accepts no certificate; the file needs mode 0644");
 }
 
-static enum rc verify(struct sshd_job *j)
+static enum rc verify_files(struct sshd_job *j)
 {
     AUTO(os_account_fini) struct os_account account = {0};
-    AUTO(buf_fini) struct buf key = {0};
     struct err *err = &j->s.err;
     const char *drop_in = sshd_file_read(j, DROP_IN);
     j->opt->outdated = j->ignores_revocations = drop_in && !strstr(drop_in, KEYS_SCRIPT " %k\n");
@@ -211,6 +210,15 @@ static enum rc verify(struct sshd_job *j)
         verify_file(j, sshd_lock_path(j, j->opt->client_port), NULL) != RC_OK ||
         verify_file(j, sshd_lock_path(j, j->opt->peer_port), NULL) != RC_OK ||
         os_account_find(ROUTE_ACCOUNT, &account, err) != RC_OK)
+        return err->rc;
+    return RC_OK;
+}
+
+static enum rc verify(struct sshd_job *j)
+{
+    AUTO(buf_fini) struct buf key = {0};
+    struct err *err = &j->s.err;
+    if (verify_files(j) != RC_OK)
         return err->rc;
     if (sshd_listener_idle_unit(j))
         return err_set(err, RC_AGAIN, "systemd starts sshd only at the next connection");
@@ -239,4 +247,11 @@ enum rc sshd_remove(struct sshd_setup *s, struct err *err)
 enum rc sshd_verify(struct sshd_setup *s, struct err *err)
 {
     return run(verify, s, err);
+}
+
+bool sshd_is_only_outdated(struct sshd_setup s)
+{
+    AUTO(buf_fini) struct buf advice = {0};
+    s.advice = &advice;
+    return run(verify_files, &s, &(struct err){0}) == RC_OK && s.outdated;
 }

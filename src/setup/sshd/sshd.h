@@ -42,5 +42,7 @@ MUST_USE enum rc sshd_verify(struct sshd_setup *s, struct err *err);
 /* Return the command that makes pam_access admit the account. Returns NULL if sshd does not use
  * pam_access with its usual file, or if that file has the exception. */
 const char *sshd_pam_exception(void);
+/* Report whether an earlier release wrote the files, and they are intact. */
+bool sshd_is_only_outdated(struct sshd_setup s);
 
 #endif

@@ -115,6 +115,42 @@ def closed_port(scratch):
     same(findings(site, "app"), [])
 
 
+@test("one dropped connection and a recent /run/nologin are no failures, but an old one is", tier="ci")
+def passing_refusals(scratch):
+    site = single_member(scratch)
+    site.sh("one", "systemctl stop moat")
+    change_sshd(site, "one", f"echo MaxStartups 1 >{CONFIG}.d/extra.conf")
+    idle = site.start("one", f"bash -c 'exec 3<>/dev/tcp/{site.address('one')}/22; head -1 <&3; "
+                             "until test -e release; do sleep 0.1; done'").logs("SSH-2.0")
+    site.sh("one", "systemctl start moat")
+    site.sshd["one"].logs("past MaxStartups")
+    site.sh("one", "touch release")
+    idle.ends()
+    reaches_state(site, "one", "ok")
+
+    site.sh("one", "echo 'account required pam_nologin.so' >>/etc/pam.d/sshd && echo booting >/run/nologin")
+    site.sh("one", "systemctl restart moat")
+    has(site.run("one", "moat doctor -w json")[1], "/run/nologin shows")
+    check("sshd.check_failed" not in site.log("one"), site.log("one"))
+    site.sh("one", f"test ! -e {RECORD} && touch -d '2 minutes ago' /run/nologin")
+    reaches_state(site, "one", "closed")
+
+    site.sh("one", f"printf 'denied a\\033[2Jb\\n' >{RECORD}")  # the server's account can write this
+    has(site.run("one", "moat doctor")[1], "a\\x1b[2Jb")
+
+
+@test("a repair of sshd does not restart a server that refuses the command's certificate", tier="ci")
+def refused_certificate(scratch):
+    site = single_member(scratch)
+    change_sshd(site, "one", f"rm {DROP_IN}")
+    site.sh("one", "cd /etc/moat/client && openssl req -new -x509 -key key.pem -subj /CN=other >cert.pem")
+    stops = site.log("one").count("server.stopped")
+    status, out, err = site.run("one", "moat join --ssh")
+    same(status, 1, out + err)
+    has(out + err, "Wrote " + DROP_IN, "cannot ask the server of one", "certificate")
+    same(site.log("one").count("server.stopped"), stops)
+
+
 @test("a member behind NAT finds its sshd on the loopback address", tier="ci")
 def behind_nat(scratch):
     site = Site(scratch, "one", separate=True)

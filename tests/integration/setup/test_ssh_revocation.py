@@ -169,7 +169,7 @@ def upgrade(scratch):
     same((finding["id"], finding["severity"], finding["fix"]),
          ("sshd-outdated", "warning", "moat join --ssh"))
 
-    site.sh("one", finding["fix"])
+    check("log in again" not in site.sh("one", finding["fix"] + " 2>&1"), "the upgrade counts as a repair")
     same(sshd_findings(site, "one"), [])
     await_refusal(site, ["one"], "app", "early")
     check_token_is_refused(site, cancelled["token"], "token")
