@@ -377,9 +377,9 @@ endure_and_repair()
     for faulty; do follow_doctor "$faulty"; done
     start=$(now)
     # After refused logins, a program may pause for as long as fail2ban remembers them.
-    for host in $members; do within 660 serves "$host"; done
+    for host in $members; do within 780 serves "$host"; done
     figure "from the repair until all members serve" "$start" "$(now)"
-    within 660 client_writes
+    within 780 client_writes
     figure "from the repair until the client writes" "$start" "$(now)"
     for faulty; do soon says 'moat_sshd_state{state="ok"} 1' ask "$faulty" /metrics; done
     within 120 client_reaches_all

@@ -90,6 +90,9 @@ static bool examine_lockout(const struct exam *e, const struct survey_server *s)
     if (!p || e->r->reference || s->reach != SURVEY_UNREACHABLE || !renew_is_unknown_ca(s->cause) ||
         renew_explain(p, s->cause, &why) == RC_OK)
         return false;
+    for (size_t i = 0; i < e->r->servers_n; i++)
+        if (e->r->servers[i].reach != SURVEY_UNREACHABLE) /* a member without a quorum */
+            return false;
     if (!exam_has_finding(e, rule.id))
         rule_report_add(e->report, &rule, p->dir, why.text, say_invite_again(e));
     return true;

@@ -2,6 +2,7 @@
 
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "doctor/cluster/metric.h"
 #include "doctor/cluster/sshd_refusal.h"
 #include "setup/profile/local_ports.h"
 
@@ -85,8 +86,7 @@ static const char *find_note(struct login_guard *g, const char *host)
 
 /* ---- The server on this machine ---- */
 
-/* A server that has not caught up since its start does not answer. Doctor then relies on its
- * notes. */
+/* A server that has not caught up since its start does not answer Diagnose, but has metrics. */
 static void ask_local_server(struct login_guard *g, struct connection *c)
 {
     const char *url = local_ports_member(&c->choice.directory.profile, &g->arena);
@@ -95,9 +95,11 @@ static void ask_local_server(struct login_guard *g, struct connection *c)
     const struct slice endpoint = slice_str(url);
     const struct survey_options options = {
         .connect = {&endpoint, 1, .tls = c->settings.tls, .timeout_ms = ASK_LOCAL_MS},
-        .only_given = true};
+        .only_given = true,
+        .with_metrics = true};
     struct survey *survey = survey_new(&c->loop, &options);
     const struct survey_result *r = survey_run(survey, SURVEY_STATUS);
+    g->metrics = arena_copy(&g->arena, r->servers[0].metrics);
     const struct client_request request = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0},
                                            blocking_deadline(ASK_LOCAL_MS)};
     struct client_status status = {0};
@@ -108,6 +110,22 @@ static void ask_local_server(struct login_guard *g, struct connection *c)
     survey_free(survey);
 }
 
+static const char *as_reported(struct login_guard *g, const char *error)
+{
+    return arena_printf(
+        &g->arena,
+        "%s. The server on this machine reports this; to avoid a ban, doctor has not connected",
+        shorten(&g->arena, error));
+}
+
+static const char *find_metric(struct login_guard *g, const char *host)
+{
+    const char *series = arena_printf(&g->arena, BASTION_REFUSED_METRIC "{host=\"%s\"}", host);
+    if (metric_find_count(g->metrics, series) == 0)
+        return NULL;
+    return as_reported(g, arena_printf(&g->arena, "ssh: %s " BASTION_CERT_REFUSED, host));
+}
+
 /* A server without a quorum may not list the members' URLs, but each error names its host. */
 static const char *find_link_error(struct login_guard *g, const char *host)
 {
@@ -116,12 +134,9 @@ static const char *find_link_error(struct login_guard *g, const char *host)
         const struct pb_peer_link *link = &g->local.peers[i];
         const char *error = arena_string(&g->arena, link->error);
         if (!link->connected && strstr(error, word) && pause_after_s(error) > 0)
-            return arena_printf(&g->arena,
-                                "%s. The server on this machine reports this; to avoid a ban, "
-                                "doctor has not connected",
-                                shorten(&g->arena, error));
+            return as_reported(g, error);
     }
-    return NULL;
+    return find_metric(g, host);
 }
 
 /* ---- A run ---- */

@@ -19,6 +19,7 @@ struct login_guard { /* {0} is empty */
     int64_t now_s;
     struct buf notes;                  /* the lines "TIME HOST ERROR" that still apply */
     struct pb_diagnose_response local; /* from the server on this machine */
+    struct slice metrics;              /* of that server */
     struct arena arena;
 };
 void login_guard_fini(struct login_guard *g);

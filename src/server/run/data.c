@@ -21,6 +21,7 @@
 #include "server/run/crl_offer.h"
 #include "server/run/inner.h"
 #include "server/run/report_exchange.h"
+#include "ssh/client/pause.h"
 
 /* ---- Event loop ---- */
 
@@ -194,6 +195,7 @@ static void write_metrics(void *arg, struct buf *out)
     if (s->switching.transport)
         rafthttp_metrics(s->switching.transport, out);
     own_sshd_watch_metrics(&s->sshd, out);
+    pause_metrics(out);
     learner_lag_metrics(&s->open.services.lag, out);
     logger_metrics(&s->daemon.logger, out);
     process_write_metrics(out);

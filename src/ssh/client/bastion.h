@@ -38,9 +38,10 @@
 #define BASTION_FAILOVER_PROBE_MS 1000u
 #define BASTION_FAILOVER_PROBES   2u
 /* Parts of the errors with a list of hosts, which callers may look for. */
-#define BASTION_CERT_REFUSED "refuses this machine's SSH certificate"
-#define BASTION_KEY_UNKNOWN  "is not the cluster's published one"
-#define BASTION_RATE_LIMIT   "a rate limit or ban (ufw limit, fail2ban) may be blocking this machine"
+#define BASTION_CERT_REFUSED   "refuses this machine's SSH certificate"
+#define BASTION_KEY_UNKNOWN    "is not the cluster's published one"
+#define BASTION_RATE_LIMIT     "a rate limit or ban (ufw limit, fail2ban) may be blocking this machine"
+#define BASTION_REFUSED_METRIC "moat_ssh_login_refused"
 /* upper limits for a server's ServerAliveInterval and ServerAliveCountMax */
 #define BASTION_PROBE_S_MAX 3u
 #define BASTION_PROBES_MAX  3u

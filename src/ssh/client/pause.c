@@ -1,6 +1,8 @@
 #include "ssh/client/pause.h"
 
 #include "core/base/compare.h"
+#include "core/base/mem.h"
+#include "core/base/metric.h"
 #include "core/cli/environment.h"
 #include "net/io/address.h"
 #include "ssh/client/bastion.h"
@@ -92,5 +94,22 @@ bool pause_is_over(struct env *env, const char *name, enum ssh_retry_share share
 void pause_wake(struct env *env, const char *name, enum ssh_retry_sign sign)
 {
     ssh_retry_wake(&lock_history(name)->retry, sign, env_now_ns(env));
+    unlock();
+}
+
+void pause_metrics(struct buf *out)
+{
+    bool is_first = true;
+    (void)pthread_mutex_lock(&table.lock);
+    for (const struct history *h = table.hosts; h < table.hosts + table.n; h++) {
+        if (h->retry.result != SSH_ATTEMPT_REFUSED || strpbrk(h->name, "\"\\\n"))
+            continue;
+        AUTO(mem_free_at) char *label = mem_printf("host=\"%s\"", h->name);
+        if (is_first)
+            metric_family(out, BASTION_REFUSED_METRIC, METRIC_GAUGE,
+                          "1 for an SSH host that has refused this member's last login.");
+        is_first = false;
+        metric_sample(out, BASTION_REFUSED_METRIC, label, 1);
+    }
     unlock();
 }

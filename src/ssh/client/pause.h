@@ -39,4 +39,7 @@ bool pause_is_over(struct env *env, const char *name, enum ssh_retry_share share
 /* Call ssh_retry_wake for the host. */
 void pause_wake(struct env *env, const char *name, enum ssh_retry_sign sign);
 
+/* Append BASTION_REFUSED_METRIC for each host whose last login was refused. */
+void pause_metrics(struct buf *out);
+
 #endif

@@ -87,6 +87,24 @@ def refused_by_pam(scratch):
     eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")
 
 
+@test("a member that all others refuse makes at most two logins at each, even with doctor", tier="ci")
+def refused_everywhere(scratch):
+    site = with_client(scratch, "one", "two", "three")
+    site.on(("two", "three"), "echo 'AllowUsers root' >/etc/ssh/sshd_config.d/users.conf && kill -HUP 1")
+    for host in ("two", "three"):
+        site.sshd[host].logs_exactly(3, "Server listening on 0.0.0.0")
+    site.sh("one", "systemctl restart moat")
+    wait_for(lambda: site.log("one").count("refuses this machine's SSH certificate") >= 4, WAIT_S,
+             "the refusals")
+    for _ in range(2):
+        report = site.run("one", "moat doctor")[1]
+        has(report, "The server on this machine reports this")
+        check("missed a rotation" not in report, report)
+    for host in ("two", "three"):  # the server's login, and that of the CA's service
+        count = site.sshd[host].log().count("User moat-forward from 10.0.0.1 not allowed")
+        check(1 <= count <= 2, host, count)
+
+
 @test("a login that is refused because the machine boots is repeated soon", tier="ci")
 def booting(scratch):
     site = with_client(scratch, "one")

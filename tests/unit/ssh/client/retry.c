@@ -199,7 +199,7 @@ static void refused_logins_of_a_machine_cause_no_ban(void **state)
             start(&w, seed % 2 ? SSH_SHARE_BESIDE_MEMBER : SSH_SHARE_CLIENT);
         }
         run(&w, rng_below(&w.rng, 1500));
-        if (w.n < 3) /* an operator restarts the program */
+        if (seed % 4 == 3) /* an operator restarts the member */
             w.programs[0].retry = (struct ssh_retry){0};
         run(&w, HOUR_S);
         assert_false(w.banned);
