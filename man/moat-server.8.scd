@@ -89,6 +89,16 @@ The server stores accepted CRLs on disk, so changing or deleting the keys below 
 The event *tls.crl\_updated* and the metric *moat\_tls\_crl\_number* show the lists in use, and *tls.crl\_ignored*
 reports a rejected list.
 
+If crl.pem or members-crl.pem in the *--pki* directory is missing, empty or damaged, the server logs *tls.crl\_lost* and
+uses the cluster's CRLs that it has stored. If it has none, it accepts revoked certificates until it has caught up with
+the cluster. The server then restores the file from those CRLs, and logs *tls.crl\_restored*. If it cannot write the
+file, it logs *tls.crl\_not\_restored*, and *moat doctor* prints a command that restores the file. A revocation that
+was only ever copied into the lost file by hand is not restored.
+
+An unusable CRL file stops the server from starting if *--client-crl-file* or *--peer-crl-file* names the file, or if
+the server may not read it. The same applies if the member has neither a stored CRL nor the file trust.pem, which
+*moat init* and *moat join* put in the *--pki* directory.
+
 The server copies newer CA certificates, and its own newer intermediate CA, from the etcd keys below /\_moat/ to the
 *--pki* directory. It logs each update as *pki.updated*, and a failure as *pki.not\_updated*. The CA's service,
 *moat pki attend*, stores the certificates and CRLs in the cluster. The metric *moat\_ca\_attended* is 0 if

@@ -1,6 +1,7 @@
 lib = static_library(folder.underscorify(), files(
   'auto_tls.c',
   'cert_warnings.c',
+  'crl_file.c',
   'deferred.c',
   'kept_cert.c',
   'listeners.c',

@@ -5,6 +5,7 @@
 #include "core/base/must.h"
 #include "core/os/disk.h"
 #include "daemon/listen/cert_warnings.h"
+#include "daemon/listen/crl_file.h"
 #include "daemon/listen/kept_cert.h"
 #include "net/tls/layer.h"
 #include "net/tls/own.h"
@@ -165,6 +166,7 @@ static void adopt_served(struct tls_config *s, struct tls_reading *r)
     size_t ended = tls_close_untrusted(s->tls);
     log_info(s->env->log, "tls.reloaded", "endpoint", STR(s->errors.endpoint), "certificate",
              STR(s->cert), "revoked-connections", U64(ended));
+    crl_file_warn(s);
     record_expiry(s);
     check_expiry(s, false);
     cert_warnings_served(s);
@@ -198,6 +200,8 @@ void tls_config_check_expiry(struct tls_config *s)
 {
     record_expiry(s);
     check_expiry(s, false);
+    if (lost_crl_state(s->tls))
+        tls_config_rescan(s);
 }
 
 static void warn_not_renewed(struct tls_config *s, const struct err *why)
@@ -292,6 +296,7 @@ static void prepare_scan(struct tls_rescan *r)
     struct tls_config_scan *scan = &s->scan;
     *scan = (struct tls_config_scan){.upkeep = s->upkeep_wanted,
                                      .keys_due = env_now_ns(s->env) >= s->renew_ns,
+                                     .restore_rc = RC_END,
                                      .outgoing_count = s->outgoing_count};
     scan->renews = scan->upkeep && s->own.cert;
     if (scan->renews)
@@ -309,6 +314,8 @@ static void read_files(struct tls_rescan *r)
 {
     struct tls_config *s = of_rescan(r);
     struct tls_config_scan *scan = &s->scan;
+    if (scan->upkeep && scan->served.tls)
+        crl_file_restore(s);
     if (scan->renews)
         scan->own_rc = auto_tls_renew(&scan->own, s->env, &s->opt.auto_tls, &scan->own_err);
     if (scan->renews && s->both_certs)
@@ -324,6 +331,7 @@ static void apply_scan(struct tls_rescan *r)
 {
     struct tls_config *s = of_rescan(r);
     struct tls_config_scan *scan = &s->scan;
+    crl_file_log_restore(s);
     if (scan->renews)
         adopt_own(s, scan);
     for (size_t i = 0; i < scan->outgoing_count; i++)
@@ -383,6 +391,7 @@ static enum rc load(struct tls_config *s, struct err *err)
     s->tls = tls_new(&tls, err);
     if (!s->tls)
         return err->rc;
+    crl_file_warn(s);
     s->renew_ns = env_now_ns(s->env) + TLS_CONFIG_RENEW_H * 3600ull * NS_PER_S;
     env_after(s->env, &s->check, TLS_CONFIG_CHECK_S * (uint64_t)NS_PER_S);
     record_expiry(s);
@@ -434,6 +443,8 @@ enum rc tls_config_open(struct tls_config *s, struct io_loop *loop,
     tls_rescan_init(&s->rescan, env, &scan_ops);
     if (!opt->enabled)
         return RC_OK;
+    if (opt->follows_crls)
+        crl_file_open(s);
     if (!*s->cert && opt->auto_tls.issuer) {
         AUTO(mem_free_at) char *key = mem_printf("%s/key.pem", opt->auto_tls.issuer);
         s->issuer = mem_printf("%s/cert.pem", opt->auto_tls.issuer);
@@ -478,6 +489,7 @@ enum rc tls_config_outgoing(struct tls_config *peers, const struct tls_options *
     tls.cert = own ? to->cert : peers->cert;
     tls.key = own ? to->key : peers->key;
     tls.skip_verify = !*to->cacert && peers->own.cert;
+    tls.clients.crl_fallback = peers->opt.tls.clients.crl_fallback;
     *out = tls_new(&tls, err);
     if (!*out)
         return err->rc;
@@ -502,6 +514,7 @@ void tls_config_close(struct tls_config *s)
     s->outgoing_count = 0;
     tls_destroy(s->tls);
     s->tls = NULL;
+    crl_file_close(s);
 }
 
 static const char *kind_of(const struct tls_config *s, const struct tls_expiry *end)

@@ -10,6 +10,7 @@
 #include "daemon/listen/peer_san.h"
 #include "daemon/listen/tls_rescan.h"
 #include "net/http/http.h"
+#include "net/tls/lost_crl.h"
 #include "net/tls/tls.h"
 
 #define TLS_CONFIG_CHECK_S 10u /* seconds between checks for changed or expired files */
@@ -26,6 +27,9 @@ struct tls_config_options {
      * specifies. */
     struct tls_options tls;
     struct auto_tls_options auto_tls;
+    /* The CRL file is that of the --pki directory, and the caller applies and stores the lists that
+     * the cluster publishes. These replace the file if it is lost (net/tls/lost_crl.h). */
+    bool follows_crls;
     bool peers;       /* the settings are for peer listeners, not client listeners */
     bool any_address; /* do not check a peer's address against its certificate */
     /* Peers arrive through this machine's SSH server, which hides their addresses, so the address
@@ -69,12 +73,16 @@ struct tls_config {
         struct buf published;
         enum rc kept_rc;
         struct err kept_err;
+        enum rc restore_rc; /* RC_END unless a lost CRL file was written */
+        struct err restore_err;
         struct tls_reading served; /* served.tls is NULL if no listener uses TLS */
         struct tls_reading outgoing[TLS_CONFIG_OUTGOING_MAX];
         size_t outgoing_count;
     } scan;
-    bool renewal_failed; /* the generated certificate could not be renewed */
-    char *issuer;        /* path of the issuer's certificate with --pki; otherwise NULL */
+    struct tls_crl_fallback crl_fallback; /* with opt.follows_crls */
+    bool restore_failed;                  /* the failure to restore the CRL file has been logged */
+    bool renewal_failed;                  /* the generated certificate could not be renewed */
+    char *issuer; /* path of the issuer's certificate with --pki; otherwise NULL */
     /* For clients with --pki, the lists of files in which the CA's server certificate
      * (daemon/listen/kept_cert.h) precedes the generated one; otherwise NULL. */
     char *both_certs;
@@ -113,7 +121,7 @@ void tls_config_rescan(struct tls_config *s);
  * verified on a worker thread. */
 void tls_config_offer(struct tls_config *s, struct slice published);
 /* Update the expiry times and warn about them, after the published revocation lists have been
- * loaded or have changed (net/tls/published.h). */
+ * loaded or have changed (net/tls/published.h). Also begin to restore a lost CRL file. */
 void tls_config_check_expiry(struct tls_config *s);
 /* Append the certificate expiry and handshake failure metrics of the client and peer listeners to
  * out. Settings that do not use TLS are skipped. */

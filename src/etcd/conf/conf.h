@@ -99,6 +99,7 @@ struct conf_tls {
     /* Trusted CA file. If it is set, every incoming connection must present a certificate. */
     char *ca;
     char *crl;
+    bool implied_crl; /* `crl` comes from --pki, not from its own flag */
     bool any_address; /* do not check a peer's address against its certificate */
     bool automatic;   /* generate a certificate and key if none are given */
     bool ask; /* Require a client certificate. If `ca` is not set, the system's CAs are trusted. */

@@ -49,6 +49,7 @@ static struct tls_config_options listener_tls(const struct conf *conf, const str
                                      .auto_tls = {conf->data_dir, kind, urls,
                                                   conf->self_signed_years,
                                                   *conf->pki ? conf->pki : NULL},
+                                     .follows_crls = tls->implied_crl,
                                      .strict = strict,
                                      .reviewed = true};
     opt.tls.cert = tls->cert;

@@ -222,6 +222,7 @@ static void take_pki(const char *dir, const char *ca, const char *crl, struct co
     if (!*tls->crl) {
         free(tls->crl);
         tls->crl = mem_printf("%s/%s", dir, crl);
+        tls->implied_crl = true;
     }
 }
 

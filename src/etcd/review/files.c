@@ -3,9 +3,11 @@
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/diag/cert_text.h"
+#include "core/diag/pem_load.h"
 #include "core/diag/pem_rules.h"
 #include "core/os/disk.h"
 #include "core/x509/member.h"
+#include "etcd/review/edit.h"
 #include "etcd/review/inner.h"
 #include "net/tls/tls.h"
 #include "pki/doctor/cert_rules.h"
@@ -158,20 +160,50 @@ static void examine(const struct subject *s, struct loaded *f, const struct load
     borrow(s, &found);
 }
 
-/* With --pki, a newer list that was published in the cluster replaces the file's. The server keeps
- * it in its data directory, which the caller may be unable to read. */
-static void consider_published(struct subject *s)
+static char *stored_lists_path(const struct subject *s)
 {
     AUTO(mem_free_at)
     char *named =
         mem_printf("%s/fixtures/%s/crl.pem", s->conf->data_dir, s->side->peers ? "peer" : "client");
-    AUTO(mem_free_at) char *path = origin_path(s->r->origin, named);
+    return origin_path(s->r->origin, named);
+}
+
+/* With --pki, a newer list that was published in the cluster replaces the file's. The server keeps
+ * it in its data directory, which the caller may be unable to read. */
+static void consider_published(struct subject *s)
+{
+    AUTO(mem_free_at) char *path = stored_lists_path(s);
     AUTO(pem_file_fini) struct pem_file pem = {0};
     if (path && !origin_is_stream(path))
         pem_file_read(&pem, path, ROLE_CRL);
     if (!path || pem.error == EACCES)
         s->until_s = NEVER_S;
     consider_lists(s, &pem);
+}
+
+static char *restore_list_command(const struct subject *s)
+{
+    AUTO(mem_free_at) char *path = stored_lists_path(s);
+    AUTO(pem_file_fini) struct pem_file stored = {0};
+    if (path && !origin_is_stream(path))
+        pem_file_read(&stored, path, ROLE_CRL);
+    if (stored.error == EACCES || (stored.path && pem_load_check_file(&stored, NULL) == RC_OK))
+        return edit_shell("install -m 644 %s %s", path, s->path);
+    return mem_printf("copy %s from the CA's directory to %s",
+                      s->side->peers ? "members-crl.pem" : "crl.pem", s->path);
+}
+
+/* Report an unusable revocation list of a --pki directory, with a fix that restores it. */
+static void examine_list_format(const struct subject *s, struct loaded *f)
+{
+    struct rule_report found = {0};
+    struct rule_report kept = {0};
+    f->usable = pem_rules_check_format(&(struct file_subject){.file = &f->pem}, &found);
+    AUTO(mem_free_at) char *fix = f->usable ? NULL : restore_list_command(s);
+    for (size_t i = 0; fix && i < found.n; i++)
+        rule_report_add(&kept, found.v[i].rule, found.v[i].where, found.v[i].cause, fix);
+    rule_report_fini(&found);
+    borrow(s, &kept);
 }
 
 static void examine_trust(struct files *all)
@@ -184,6 +216,8 @@ static void examine_trust(struct files *all)
     if (crl.conf && *crl.conf->pki)
         consider_published(&crl);
     examine(&ca, &all->ca, NULL, ABOUT_CA);
+    if (tls->implied_crl && all->crl.usable)
+        examine_list_format(&crl, &all->crl);
     examine(&crl, &all->crl, NULL, ABOUT_CRL);
 }
 

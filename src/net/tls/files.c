@@ -6,6 +6,7 @@
 #include "net/tls/inner.h"
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,18 +94,37 @@ enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *
     return rc;
 }
 
+X509_STORE *files_crl_store(const STACK_OF(X509_CRL) *lists)
+{
+    X509_STORE *store = X509_STORE_new();
+    must(store); /* fails only if out of memory */
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
+        int added = X509_STORE_add_crl(store, sk_X509_CRL_value(lists, i));
+        must(added == 1);
+    }
+    return store;
+}
+
 enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err)
 {
     AUTO(pem_file_fini) struct pem_file f = {0};
     pem_file_read(&f, path, ROLE_CRL);
     enum rc rc = pem_load_check_file(&f, err);
-    if (rc != RC_OK)
-        return rc;
-    *out = X509_STORE_new();
-    must(*out); /* fails only if out of memory */
-    for (int i = 0; i < sk_X509_CRL_num(f.crls); i++) {
-        int added = X509_STORE_add_crl(*out, sk_X509_CRL_value(f.crls, i));
-        must(added == 1);
+    if (rc == RC_OK)
+        *out = files_crl_store(f.crls);
+    return rc;
+}
+
+void files_write_crls(const STACK_OF(X509_CRL) *lists, struct buf *out)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+    char *text;
+    must(bio);
+    for (int i = 0; i < sk_X509_CRL_num(lists); i++) {
+        int written = PEM_write_bio_X509_CRL(bio, sk_X509_CRL_value(lists, i));
+        must(written == 1);
     }
-    return RC_OK;
+    long n = BIO_get_mem_data(bio, &text);
+    buf_append(out, text, (size_t)n);
+    BIO_free(bio);
 }

@@ -66,6 +66,7 @@ struct credentials {
     SSL_CTX *ctx;
     struct pairs pairs;
     X509_STORE *revoked;                    /* the revocation lists, or NULL */
+    const char *lost_crl;                   /* the result of lost_crl_state */
     const struct published_slot *published; /* part of the struct tls */
     struct issuers issuers;
     uint64_t generation; /* incremented by each reload */
@@ -130,6 +131,10 @@ const STACK_OF(X509_CRL) *published_lists(const struct published *p); /* NULL if
 bool crl_revokes(X509_CRL *crl, X509 *x);
 bool published_revokes(const struct published_slot *slot, X509 *x);
 
+/* lost_crl.c: if the CRL file is lost and has a fallback, load the lists that are left and return
+ * true. */
+bool lost_crl_load(const struct tls *t, struct credentials *to);
+
 /* sessions.c: set up a server's session tickets. */
 void sessions_install(struct credentials *l);
 void sessions_fini(struct issuers *known);
@@ -141,6 +146,8 @@ enum rc files_bad(const char *file, struct err *err);
 /* Trust every certificate in the file. A server also sends the CA names to its clients. */
 MUST_USE enum rc files_load_cas(const char *path, bool server, SSL_CTX *ctx, struct err *err);
 MUST_USE enum rc files_load_crls(const char *path, X509_STORE **out, struct err *err);
+X509_STORE *files_crl_store(const STACK_OF(X509_CRL) *lists);
+void files_write_crls(const STACK_OF(X509_CRL) *lists, struct buf *out); /* appends PEM */
 
 /* pairs.c: load the certificates and keys into `to`, which must have a context and no pairs yet. */
 MUST_USE enum rc pairs_load(const struct tls *t, struct credentials *to, struct err *err);

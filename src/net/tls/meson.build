@@ -6,6 +6,7 @@ lib = static_library(folder.underscorify(), files(
   'failure.c',
   'files.c',
   'layer.c',
+  'lost_crl.c',
   'names.c',
   'own.c',
   'pairs.c',

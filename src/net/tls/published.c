@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #define ISSUER_TEXT_MAX 256
@@ -63,16 +62,7 @@ enum rc published_read(const char *path, struct published **out, struct err *err
 
 void published_write(const struct published *p, struct buf *out)
 {
-    BIO *bio = BIO_new(BIO_s_mem());
-    char *text;
-    must(bio);
-    for (int i = 0; i < sk_X509_CRL_num(published_lists(p)); i++) {
-        int written = PEM_write_bio_X509_CRL(bio, sk_X509_CRL_value(p->lists, i));
-        must(written == 1);
-    }
-    long n = BIO_get_mem_data(bio, &text);
-    buf_append(out, text, (size_t)n);
-    BIO_free(bio);
+    files_write_crls(published_lists(p), out);
 }
 
 void published_free(struct published *p)

@@ -129,7 +129,7 @@ static enum rc load(struct tls *t, struct credentials *to, struct err *err)
         rc = load_trusted(ctx, &t->opt, err);
     if (rc == RC_OK)
         rc = pairs_load(t, to, err);
-    if (rc == RC_OK && *t->opt.clients.crl)
+    if (rc == RC_OK && *t->opt.clients.crl && !lost_crl_load(t, to))
         rc = files_load_crls(t->opt.clients.crl, &to->revoked, err);
     return rc;
 }

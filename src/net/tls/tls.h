@@ -25,6 +25,8 @@ enum tls_user { TLS_USER_CN, TLS_USER_URI, TLS_USER_EMAIL, TLS_USER_DNS };
 struct tls_clients {
     bool ask;        /* require a client certificate; implied if cacert is set */
     const char *crl; /* path of a CRL file (PEM or DER); NULL or "" for none */
+    /* What replaces a lost CRL file (net/tls/lost_crl.h), or NULL. Must outlive the settings. */
+    const struct tls_crl_fallback *crl_fallback;
     enum tls_user user;
     /* If any names or hosts are given, the certificate must have one of the names as its common
      * name, or be valid for one of the hosts. The arrays must outlive the settings. */

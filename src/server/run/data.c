@@ -373,6 +373,7 @@ static enum rc open_for_repair(struct server *s, bool reconciles, struct err *er
         rc = tls_config_begin(&s->clients, err);
     if (rc != RC_OK)
         return rc;
+    revocations_open(&s->revocations, &s->clients, &s->peers);
     server_open_peers(s);
     io_loop_on_turn(s->loop, on_fetching_turn, s);
     return reconciles ? membership_check(s, err) : RC_OK;

@@ -325,14 +325,19 @@ static void drain(const struct revocations *r)
         worker_drain(r->env->workers, QUEUE_FILES);
 }
 
+void revocations_open(struct revocations *r, struct tls_config *clients, struct tls_config *peers)
+{
+    if (r->env)
+        return;
+    *r = (struct revocations){.env = clients->env, .check.fire = on_check};
+    open_feed(r, &r->feeds[REVOCATIONS_CLIENTS], clients, MAILBOX_CRL_CLIENTS);
+    open_feed(r, &r->feeds[REVOCATIONS_PEERS], peers, MAILBOX_CRL_MEMBERS);
+}
+
 void revocations_follow(struct revocations *r, struct kv *kv, struct tls_config *clients,
                         struct tls_config *peers)
 {
-    if (!r->env) {
-        *r = (struct revocations){.env = clients->env, .check.fire = on_check};
-        open_feed(r, &r->feeds[REVOCATIONS_CLIENTS], clients, MAILBOX_CRL_CLIENTS);
-        open_feed(r, &r->feeds[REVOCATIONS_PEERS], peers, MAILBOX_CRL_MEMBERS);
-    }
+    revocations_open(r, clients, peers);
     if (!r->feeds[REVOCATIONS_CLIENTS].config && !r->feeds[REVOCATIONS_PEERS].config)
         return;
     drain(r);

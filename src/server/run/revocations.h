@@ -67,9 +67,11 @@ struct revocations { /* {0} is closed */
     struct revocation_feed feeds[2];
 };
 
-/* Load the stored lists, and apply them and the lists in kv before returning. Call it after the TLS
- * settings have been loaded, and again with the new key space after a snapshot was installed. r
- * must not move until revocations_close. */
+/* Load and apply the stored lists, unless r is open. Call it after the TLS settings have been
+ * loaded. r must not move until revocations_close. */
+void revocations_open(struct revocations *r, struct tls_config *clients, struct tls_config *peers);
+/* Call revocations_open, and apply the lists in kv before returning. Call it again with the new key
+ * space after a snapshot was installed. */
 void revocations_follow(struct revocations *r, struct kv *kv, struct tls_config *clients,
                         struct tls_config *peers);
 /* Call this after each turn of the event loop. It costs one comparison. */
