@@ -12,12 +12,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <linux/keyctl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -65,13 +67,23 @@ static void replace_environment(const struct account *a)
 }
 /* NOLINTEND(concurrency-mt-unsafe) */
 
+/* A process can use the keys of its session keyring, whoever owns them. A container may forbid the
+ * call, and then forbids the use of keys too. */
+static bool switch_user(const struct account *a)
+{
+    if (setgid(a->gid) != 0 || setuid(a->uid) != 0)
+        return false;
+    (void)syscall(SYS_keyctl, KEYCTL_JOIN_SESSION_KEYRING, NULL);
+    return true;
+}
+
 static bool enter_account(const struct account *a, const struct separate_options *opt, pid_t parent)
 {
     replace_environment(a);
     /* A change of user would clear the death signal, so that is set afterwards. */
     return setsid() > 0 && separate_drop_descriptors(output_descriptor()) &&
            chdir(opt->dir ? opt->dir : "/") == 0 && setgroups(opt->groups_n, opt->groups) == 0 &&
-           setgid(a->gid) == 0 && setuid(a->uid) == 0 && prctl(PR_SET_DUMPABLE, 0L) == 0 &&
+           switch_user(a) && prctl(PR_SET_DUMPABLE, 0L) == 0 &&
            prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent;
 }
 

@@ -1,5 +1,6 @@
 #include "setup/profile/copy.h"
 
+#include "core/base/fd.h"
 #include "core/base/fnv.h"
 #include "core/base/mem.h"
 #include "core/base/secret.h"
@@ -8,7 +9,9 @@
 #include "pki/trust/route_names.h"
 #include "setup/profile/inner.h"
 
+#include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -33,19 +36,35 @@ static const struct {
 enum { CERT = PROFILE_COPY_FILES - 2, SETTINGS }; /* positions in `files` */
 
 /* profile_read_file would check the rights of the real user, but a copy is read as another one. */
-static bool read_file(const char *dir, const char *name, struct buf *out)
+bool profile_copy_read_file(const char *path, struct buf *out)
 {
-    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    AUTO(fd_close_at) int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
-    return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-           atomic_file_read(path, out, NULL) == RC_OK;
+    if (fd < 0 || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size > ATOMIC_FILE_READ_MAX)
+        return false;
+    secret_buf_reserve(out, (size_t)st.st_size + 1);
+    if (read(fd, out->p + out->n, (size_t)st.st_size) != st.st_size)
+        return false;
+    out->n += (size_t)st.st_size;
+    return true;
 }
 
-void profile_files_read(struct profile_files *f, const char *dir)
+static bool read_file(const char *dir, const char *name, bool (*may_follow)(const char *path),
+                      struct buf *out)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    if (profile_copy_read_file(path, out))
+        return true;
+    AUTO(mem_free_at) char *real = may_follow && may_follow(path) ? realpath(path, NULL) : NULL;
+    return real && profile_copy_read_file(real, out);
+}
+
+void profile_files_read(struct profile_files *f, const char *dir,
+                        bool (*may_follow)(const char *path))
 {
     f->hash = FNV_SEED;
     for (size_t i = 0; i < PROFILE_COPY_FILES; i++) {
-        f->exists[i] = read_file(dir, files[i].name, &f->text[i]);
+        f->exists[i] = read_file(dir, files[i].name, may_follow, &f->text[i]);
         f->hash = fnv_hash(fnv_add(f->hash, f->exists[i]), buf_slice(&f->text[i]));
     }
 }
@@ -63,13 +82,18 @@ bool profile_files_settings(const struct profile_files *f, struct arena *arena,
            profile_parse(buf_slice(&f->text[SETTINGS]), arena, out, &(struct err){0}) == RC_OK;
 }
 
+enum rc profile_copy_update_file(const char *path, struct slice text, struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf old = {0};
+    if (profile_copy_read_file(path, &old) && slice_eq(buf_slice(&old), text))
+        return RC_OK;
+    return atomic_file_write(path, text, ATOMIC_FILE_SECRET, err);
+}
+
 static enum rc update_file(const char *dir, const char *name, struct slice text, struct err *err)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
-    AUTO(secret_buf_fini) struct buf old = {0};
-    if (read_file(dir, name, &old) && slice_eq(buf_slice(&old), text))
-        return RC_OK;
-    return atomic_file_write(path, text, ATOMIC_FILE_SECRET, err);
+    return profile_copy_update_file(path, text, err);
 }
 
 static void delete_file(const char *dir, const char *name)
@@ -84,8 +108,11 @@ enum rc profile_copy_write(const struct profile_files *f, const char *copy, cons
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf settings = {0};
     struct profile_settings s;
-    if (profile_files_settings(f, &arena, &s) && *s.ssh_id == '/') {
-        s.ssh_id = arena_printf(&arena, "%s%s", prefix, s.ssh_id);
+    if (profile_files_settings(f, &arena, &s) && (*s.ssh_id == '/' || *s.ssh_hostkey == '/')) {
+        if (*s.ssh_id == '/')
+            s.ssh_id = arena_printf(&arena, "%s%s", prefix, s.ssh_id);
+        if (*s.ssh_hostkey == '/')
+            s.ssh_hostkey = arena_printf(&arena, "%s%s", prefix, s.ssh_hostkey);
         profile_format(&s, &settings);
     }
     enum rc rc = RC_OK;
@@ -122,20 +149,18 @@ enum rc profile_copy_accept(const char *dir, const struct profile_files *own,
                             const struct profile_files *changed,
                             const struct profile_settings *members, struct err *err)
 {
-    AUTO(atomic_file_set_fini) struct atomic_file_set set = {0};
+    struct new_file replaced[PROFILE_COPY_FILES];
+    size_t n = 0;
     AUTO(buf_fini) struct buf settings = {0};
     format_members(own, members, &settings);
     for (size_t i = 0; i < PROFILE_COPY_FILES; i++) {
-        AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, files[i].name);
         struct slice text = buf_slice(i == SETTINGS ? &settings : &changed->text[i]);
         bool is_new = text.n > 0 && (i == SETTINGS || files[i].right >= MAY_REPLACE) &&
                       !slice_eq(text, buf_slice(&own->text[i]));
-        enum rc rc =
-            is_new ? atomic_file_set_add(&set, path, text, ATOMIC_FILE_PUBLIC, err) : RC_OK;
-        if (rc != RC_OK)
-            return rc;
+        if (is_new)
+            replaced[n++] = (struct new_file){files[i].name, text, 0644};
     }
-    enum rc rc = atomic_file_set_commit(&set, err);
+    enum rc rc = profile_replace_files(dir, replaced, n, err);
     for (size_t i = 0; rc == RC_OK && i < PROFILE_COPY_FILES; i++)
         if (files[i].right == MAY_DELETE && own->exists[i] && !changed->exists[i])
             delete_file(dir, files[i].name);
@@ -146,7 +171,7 @@ enum rc profile_copy_await(const char *dir, struct slice cert, struct err *err)
 {
     for (int i = 0; i < AWAIT_POLLS; i++) {
         AUTO(buf_fini) struct buf stored = {0};
-        if (!read_file(dir, STORED_CERT_FILE, &stored) || slice_eq(buf_slice(&stored), cert))
+        if (!read_file(dir, STORED_CERT_FILE, NULL, &stored) || slice_eq(buf_slice(&stored), cert))
             return RC_OK;
         (void)poll(NULL, 0, AWAIT_POLL_MS);
     }

@@ -17,14 +17,22 @@ struct profile_files { /* {0} is empty */
     uint64_t hash; /* of all files, to notice a change */
 };
 
-/* Read the files of a client directory into an empty *f. An unreadable file counts as missing. */
-void profile_files_read(struct profile_files *f, const char *dir);
+/* Append a regular file to out, without blocking. Returns false for a symbolic link too. */
+MUST_USE bool profile_copy_read_file(const char *path, struct buf *out);
+/* Write a secret file, unless it already has this text. */
+MUST_USE enum rc profile_copy_update_file(const char *path, struct slice text, struct err *err);
+
+/* Read the files of a client directory into an empty *f. An unreadable file counts as missing, and
+ * so does a symbolic link, unless `may_follow` is given and accepts its path. */
+void profile_files_read(struct profile_files *f, const char *dir,
+                        bool (*may_follow)(const char *path));
 void profile_files_fini(struct profile_files *f);
 /* Parse client.yaml. Returns false if it is missing or damaged. */
 MUST_USE bool profile_files_settings(const struct profile_files *f, struct arena *arena,
                                      struct profile_settings *out);
 
-/* Make the directory `copy` equal to f. `prefix` is put before the path of the SSH key. */
+/* Make the directory `copy` equal to f. `prefix` is put before the paths of the SSH key and of
+ * the host list. */
 MUST_USE enum rc profile_copy_write(const struct profile_files *f, const char *copy,
                                     const char *prefix, struct err *err);
 /* Store the certificates, the trust bundle and the route of `changed` in dir, which has the files

@@ -7,6 +7,19 @@
 #include "setup/profile/profile.h"
 #include "wire/etcd.h"
 
+#include <sys/types.h>
+
+struct new_file {
+    const char *name;
+    struct slice bytes;
+    mode_t mode; /* for a file that does not exist yet */
+};
+
+/* Replace files in dir, and follow no symbolic link in it. The caller holds the directory's lock.
+ */
+MUST_USE enum rc profile_replace_files(const char *dir, const struct new_file *files, size_t n,
+                                       struct err *err);
+
 /* Append the text of client.yaml. */
 void profile_format(const struct profile_settings *s, struct buf *out);
 

@@ -30,12 +30,6 @@ struct locked_dir {
     struct stat st;
 };
 
-struct new_file {
-    const char *name;
-    struct slice bytes;
-    mode_t mode; /* for a file that does not exist yet */
-};
-
 static enum rc failed(const char *dir, const char *name, struct err *err)
 {
     char text[128];
@@ -336,6 +330,15 @@ enum rc profile_write(const char *dir, const struct profile_contents *c, struct 
 }
 
 /* Updates */
+
+enum rc profile_replace_files(const char *dir, const struct new_file *files, size_t n,
+                              struct err *err)
+{
+    AUTO(unlock_dir) struct locked_dir d = {dir, open(dir, DIRECTORY_FLAGS)};
+    if (d.fd < 0 || fstat(d.fd, &d.st) != 0)
+        return failed(dir, "", err);
+    return replace_files(&d, files, n, err);
+}
 
 enum rc profile_delete(const char *dir, struct err *err)
 {

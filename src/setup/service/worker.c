@@ -30,16 +30,16 @@
 
 /* The copies are in the working directory of both processes, at the paths of their originals. That
  * directory has a random name, and only root can list its parent. */
-#define COPIES      "/proc/self/cwd"
-#define ANSWER_FILE COPIES "/answer"
-#define NOTIFY_FILE COPIES "/notify"
+#define COPIES       "/proc/self/cwd"
+#define SCRATCH_NAME "moat-client-XXXXXX"
+#define ANSWER_FILE  COPIES "/answer"
+#define NOTIFY_FILE  COPIES "/notify"
 
-#define POLL_MS 100u /* for the worker's report that it is ready */
-#define SYNC_MS 500u /* between comparisons of the directories with their copies */
-#define LOCK_WAIT_MS                                                                               \
-    5000u /* for a client directory, before the worker starts and after it ends                    \
-           */
-#define WALK_FDS 16
+#define POLL_MS      100u  /* for the worker's report that it is ready */
+#define SYNC_MS      500u  /* between comparisons of the directories with their copies */
+#define SSH_SYNC_MS  3000u /* the same for root's SSH files */
+#define LOCK_WAIT_MS 5000u /* for a client directory, at the worker's start and end */
+#define WALK_FDS     16
 
 struct mirror {
     const char *dir;
@@ -58,6 +58,8 @@ struct worker {
     const char *copies;  /* the working directory */
     struct mirror mirrors[RENEW_DIRS_MAX];
     size_t mirrors_n;
+    uint64_t ssh_due_ns;
+    enum rc ssh_rc; /* of the last copy of the SSH files */
     int notify;
     bool is_ready;
     bool has_answered;
@@ -78,10 +80,24 @@ static void report(struct worker *w, const struct err *problem)
     w->failed = true;
 }
 
+/* An account that owns a part of the path could make it lead to any of root's files. */
+static bool is_roots(const char *path)
+{
+    return account_check_path(&(struct account){0}, path, NULL) == RC_OK;
+}
+
+static void read_original(const struct mirror *m, struct profile_files *out)
+{
+    if (is_roots(m->dir))
+        profile_files_read(out, m->dir, is_roots);
+    else
+        out->hash = UINT64_MAX; /* 0 would equal the hash of a mirror that was never copied */
+}
+
 static void read_copy(const struct worker *w, const struct mirror *m, struct profile_files *out)
 {
     account_enter(&w->account);
-    profile_files_read(out, m->copy);
+    profile_files_read(out, m->copy, NULL);
     account_leave(&w->account);
 }
 
@@ -110,10 +126,8 @@ static enum rc accept_changes(const struct mirror *m, const struct profile_files
                        "cannot update %s: its " PROFILE_SETTINGS_FILE " or the worker's copy is "
                        "damaged. To see the cause, run `moat join --renew` as root",
                        m->dir);
-    if (account_owning(arena_printf(&arena, "%s/.", m->dir)).uid != 0)
-        return err_set(err, RC_PERMISSION,
-                       "cannot update %s, which belongs to another account; renew it as its owner",
-                       m->dir);
+    if (account_check_path(&(struct account){0}, m->dir, err) != RC_OK)
+        return err->rc;
     bool refused = needs_other_keys(s, &members, &arena);
     enum rc rc = profile_copy_accept(m->dir, own, changed, refused ? NULL : &members, err);
     if (rc != RC_OK || !refused)
@@ -128,7 +142,7 @@ static enum rc refresh_copy(const struct worker *w, struct mirror *m, struct err
 {
     AUTO(profile_files_fini) struct profile_files own = {0};
     AUTO(profile_files_fini) struct profile_files copy = {0};
-    profile_files_read(&own, m->dir);
+    read_original(m, &own);
     account_enter(&w->account);
     enum rc rc = profile_copy_write(&own, m->copy, COPIES, err);
     account_leave(&w->account);
@@ -142,7 +156,7 @@ static bool has_changed(const struct worker *w, const struct mirror *m)
 {
     AUTO(profile_files_fini) struct profile_files own = {0};
     AUTO(profile_files_fini) struct profile_files copy = {0};
-    profile_files_read(&own, m->dir);
+    read_original(m, &own);
     read_copy(w, m, &copy);
     return own.hash != m->dir_hash || copy.hash != m->copy_hash;
 }
@@ -166,7 +180,7 @@ static bool synchronize(struct worker *w, struct mirror *m, unsigned wait_ms)
             report(w, &why);
         return false;
     }
-    profile_files_read(&own, m->dir);
+    read_original(m, &own);
     read_copy(w, m, &copy);
     bool is_outdated = own.hash != m->dir_hash;
     if (!is_outdated && (dir_lock < 0 || accept_changes(m, &own, &copy, &why) != RC_OK))
@@ -182,7 +196,7 @@ static enum rc copy_ssh_files(const struct worker *w, struct err *err)
     struct worker_ssh ssh = {0};
     for (const struct mirror *m = w->mirrors; m < w->mirrors + w->mirrors_n; m++) {
         AUTO(profile_fini) struct profile p = {0};
-        if (profile_read(&p, m->dir, NULL) == RC_OK)
+        if (is_roots(m->dir) && profile_read(&p, m->dir, NULL) == RC_OK)
             worker_ssh_find(&ssh, &p.settings, &arena);
     }
     return worker_ssh_copy(&ssh, &w->account, COPIES, w->home, err);
@@ -194,7 +208,7 @@ static void take_answer(struct worker *w)
     if (!w->task->ask || w->has_answered)
         return;
     account_enter(&w->account);
-    w->has_answered = atomic_file_read(ANSWER_FILE, &answer, NULL) == RC_OK;
+    w->has_answered = profile_copy_read_file(ANSWER_FILE, &answer);
     account_leave(&w->account);
     if (w->has_answered)
         w->task->store(buf_slice(&answer));
@@ -206,8 +220,13 @@ static void synchronize_all(struct worker *w, unsigned wait_ms)
     bool has_new_settings = false;
     for (size_t i = 0; i < w->mirrors_n; i++)
         has_new_settings |= synchronize(w, &w->mirrors[i], wait_ms);
-    if (has_new_settings && copy_ssh_files(w, &why) != RC_OK)
+    if (!has_new_settings && blocking_now_ns() < w->ssh_due_ns)
+        return;
+    enum rc rc = copy_ssh_files(w, &why);
+    if (rc != RC_OK && rc != w->ssh_rc)
         report(w, &why);
+    w->ssh_rc = rc;
+    w->ssh_due_ns = blocking_deadline(SSH_SYNC_MS);
 }
 
 /* ---- Preparing ---- */
@@ -235,11 +254,26 @@ static void list_dirs(struct worker *w)
         AUTO(mem_free_at) char *real = strstr(dir, "/..") ? realpath(dir, NULL) : mem_strdup(dir);
         if (!real)
             continue;
+        if (account_check_path(&(struct account){0}, real, &why) == RC_PERMISSION) {
+            fprintf(stderr, "moat: cannot use %s as root's client directory: %s\n", real, why.text);
+            w->failed = true;
+        }
         struct mirror *m = &w->mirrors[w->mirrors_n++];
         *m = (struct mirror){setup_text(s, "%s", real), setup_text(s, COPIES "%s", real)};
         w->usual = usual && strcmp(dir, usual) == 0 ? m->dir : w->usual;
         w->dir = given ? m->dir : NULL;
     }
+}
+
+/* A unit's own directory does not fill up with /tmp, and nothing deletes old files in it. The
+ * variable can also be inherited from a service whose directory the account cannot enter. */
+static const char *make_scratch(struct setup *s)
+{
+    const char *own = getenv("RUNTIME_DIRECTORY"); /* NOLINT(concurrency-mt-unsafe): one thread */
+    struct stat st;
+    bool is_usable = own && is_roots(own) && stat(own, &st) == 0 && (st.st_mode & S_IXOTH);
+    const char *made = is_usable ? mkdtemp(setup_text(s, "%s/" SCRATCH_NAME, own)) : NULL;
+    return made ? made : mkdtemp(setup_text(s, "/tmp/" SCRATCH_NAME));
 }
 
 /* The account creates its directory itself, because a service has no CAP_CHOWN. Root gives up its
@@ -250,7 +284,7 @@ static enum rc enter_scratch(struct worker *w)
     uint64_t name[2];
     os_random(name, sizeof(name));
     w->notify = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    w->scratch = mkdtemp(setup_text(w->s, "/tmp/moat-client-XXXXXX"));
+    w->scratch = make_scratch(w->s);
     bool done = w->scratch && setgroups(0, NULL) == 0 && chmod(w->scratch, S_ISVTX | 0733) == 0;
     if (w->scratch)
         w->copies = setup_text(w->s, "%s/%016" PRIx64 "%016" PRIx64, w->scratch, name[0], name[1]);
@@ -261,8 +295,8 @@ static enum rc enter_scratch(struct worker *w)
     if (done && chmod(w->scratch, 0711) == 0)
         return RC_OK;
     return err_set(&w->s->err, rc_of_errno(errno),
-                   "cannot create a directory in /tmp for the account %s: %s", w->account.name,
-                   strerrordesc_np(errno));
+                   "cannot create a directory in %s for the account %s: %s",
+                   w->scratch ? w->scratch : "/tmp", w->account.name, strerrordesc_np(errno));
 }
 
 static enum rc make_copies(struct worker *w)

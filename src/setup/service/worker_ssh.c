@@ -7,6 +7,9 @@
 #include "core/text/host_pattern.h"
 #include "net/fetch/endpoint.h"
 #include "pki/trust/route_names.h"
+#include "setup/profile/copy.h"
+
+#include <unistd.h>
 
 /* An account that owns a part of the path could make it lead to any of root's files. */
 static void add_paths(struct texts *list, const struct sshconf_texts *paths, struct arena *arena)
@@ -51,6 +54,8 @@ void worker_ssh_find(struct worker_ssh *ssh, const struct profile_settings *s, s
     const struct tunnel_url route = {ROUTE_URL, "", ""};
     const struct tunnel_url own = {s->ssh_url, s->ssh_hostkey, s->ssh_id};
     ssh->is_used |= s->ssh_route || *s->ssh_url;
+    if (*s->ssh_hostkey == '/')
+        texts_add(&ssh->host_lists, arena, arena_string(arena, slice_str(s->ssh_hostkey)));
     for (size_t i = 0; i < s->endpoints_n; i++) {
         if (s->ssh_route)
             find_for_endpoint(ssh, &route, true, s->endpoints[i], arena);
@@ -67,7 +72,7 @@ static enum rc put(const struct account *a, const char *prefix, const char *path
     account_enter(a);
     enum rc rc = atomic_file_make_dir(dir, err);
     if (rc == RC_OK)
-        rc = atomic_file_write(copy, text, ATOMIC_FILE_SECRET, err);
+        rc = profile_copy_update_file(copy, text, err);
     account_leave(a);
     return rc;
 }
@@ -78,6 +83,19 @@ static bool read_own(const char *path, struct buf *out)
            atomic_file_read(path, out, NULL) == RC_OK;
 }
 
+static enum rc copy_file(const struct account *a, const char *prefix, const char *path,
+                         struct err *err)
+{
+    AUTO(secret_buf_fini) struct buf text = {0};
+    AUTO(mem_free_at) char *copy = mem_printf("%s%s", prefix, path);
+    if (read_own(path, &text))
+        return put(a, prefix, path, buf_slice(&text), err);
+    account_enter(a);
+    (void)unlink(copy);
+    account_leave(a);
+    return RC_OK;
+}
+
 static enum rc copy_key(const struct account *a, const char *prefix, const char *key,
                         struct err *err)
 {
@@ -85,9 +103,7 @@ static enum rc copy_key(const struct account *a, const char *prefix, const char 
     enum rc rc = RC_OK;
     for (size_t i = 0; rc == RC_OK && i < ARRAY_LEN(suffixes); i++) {
         AUTO(mem_free_at) char *path = mem_printf("%s%s", key, suffixes[i]);
-        AUTO(secret_buf_fini) struct buf text = {0};
-        if (read_own(path, &text))
-            rc = put(a, prefix, path, buf_slice(&text), err);
+        rc = copy_file(a, prefix, path, err);
     }
     return rc;
 }
@@ -116,5 +132,7 @@ enum rc worker_ssh_copy(const struct worker_ssh *ssh, const struct account *a, c
         if (read_own(ssh->known_hosts.v[i], &hosts))
             buf_append_u8(&hosts, '\n');
     enum rc rc = put(a, prefix, hosts_path, buf_slice(&hosts), err);
+    for (size_t i = 0; rc == RC_OK && i < ssh->host_lists.n; i++)
+        rc = copy_file(a, prefix, ssh->host_lists.v[i], err);
     return rc == RC_OK ? put(a, prefix, config_path, buf_slice(&config), err) : rc;
 }

@@ -13,12 +13,14 @@ struct worker_ssh { /* {0} is empty */
     bool is_used;
     struct texts keys;
     struct texts known_hosts;
+    struct texts host_lists;
 };
 
 /* Add the paths that a client directory with these settings needs. */
 void worker_ssh_find(struct worker_ssh *ssh, const struct profile_settings *s, struct arena *arena);
 
-/* Copy the files to their paths below `prefix`, as the account. `home` is root's home directory. */
+/* Copy the files to their paths below `prefix`, as the account, if they differ. `home` is root's
+ * home directory. */
 MUST_USE enum rc worker_ssh_copy(const struct worker_ssh *ssh, const struct account *a,
                                  const char *prefix, const char *home, struct err *err);
 

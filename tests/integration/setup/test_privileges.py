@@ -60,14 +60,14 @@ def worker(scratch):
     site = client(scratch)
     before = site.sh("app", f"cd {DIRECTORY} && ls -ln --time-style=+ && sha256sum *")
     add_stale_endpoint(site)
-    output, report = probe(site, RENEW, INHERITED + FORBIDDEN)
+    output, report = probe(site, f"env RUNTIME_DIRECTORY=/var/lib/probe {RENEW}", INHERITED + FORBIDDEN)
     has(output, f"{DIRECTORY}: updated the endpoints")
     check("/proc/self" not in output, output)
     inherits_nothing(report, "moat-client")
     has(report, "has-planted")
     check("can-read" not in report, report)
     same(site.sh("app", f"cd {DIRECTORY} && ls -ln --time-style=+ && sha256sum *"), before)
-    site.sh("app", "! ls -d /tmp/moat-client-*")
+    site.sh("app", "! ls -d /var/lib/probe/moat-client-*")
     has(site.run("app", f"{RENEW} --dir /missing")[2], "no client directory", " /missing/client.yaml")
 
 
@@ -104,6 +104,49 @@ def own_ssh_key(scratch):
     has(output, "needs another of root's SSH keys")
     check("cluster" in report and "other" not in report, report)
     site.sh("app", f"! grep other {DIRECTORY}/client.yaml")
+
+
+@test("root's renewal reads through no other account's link, and writes through no link", tier="ci")
+def links(scratch):
+    site = client(scratch)
+    site.sh("app", f"cd {DIRECTORY} && ln -s /etc/shadow hub-key && chown -h postgres hub-key && "
+                   "mv key.pem ../key.pem && ln -s ../key.pem key.pem && "
+                   "mv servers.pem ../servers.pem && ln -s ../servers.pem servers.pem")
+    before = site.sh("app", f"cat {DIRECTORY}/../servers.pem")
+    script = "cd $MOAT_CLIENT_DIR; cat hub-key; echo >>servers.pem"
+    check("secret" not in probe(site, RENEW, script)[1])
+    same(site.sh("app", f"cat {DIRECTORY}/../servers.pem"), before)
+    site.sh("app", f"test ! -L {DIRECTORY}/servers.pem && chown postgres {DIRECTORY}/..")
+    has(site.run("app", RENEW)[2], f"cannot use {DIRECTORY} as root's client directory")
+
+
+@test("a running worker gets root's changed SSH files and host list, in the runtime directory", tier="ci")
+def changed_ssh_files(scratch):
+    site = client(scratch, init="", join="--ssh-url root@one")
+    site.sh("app", "install -d -m 711 /var/lib/runtime && echo first >~/hosts")
+    site.start("app", f"env RUNTIME_DIRECTORY=/var/lib/runtime {RENEW} --follow")
+
+    def is_copied(text, path):
+        return site.run("app", f"grep -q {text} /var/lib/runtime/*/*/home/root/{path}")[0] == 0
+
+    wait_for(lambda: is_copied("root", ".ssh/config"), WAIT_S, "the first copy")
+    site.sh("app", "echo '# corrected' >>~/.ssh/config")
+    wait_for(lambda: is_copied("corrected", ".ssh/config"), WAIT_S, "the new configuration")
+    site.sh("app", f"cd {DIRECTORY} && sed -i '/^ssh-hostkey/d; s/root@one/root@%h/' client.yaml && "
+                   "echo 'ssh-hostkey: /home/root/hosts' >>client.yaml")
+    wait_for(lambda: is_copied("first", "hosts"), WAIT_S, "the host list")
+    check(is_copied("/proc/self/cwd/home/root/hosts", ".config/moat/client.yaml"))
+
+
+@test("a worker does not get root's session keyring", tier="ci")
+def keyring(scratch):
+    site = client(scratch)
+    # keyctl(2): operation 1 joins a keyring, 6 describes one, and -3 stands for the session's.
+    keyctl = 'perl -e \'require "syscall.ph"; $_ = "roots-ring"; %s\''
+    join = keyctl % "syscall(&SYS_keyctl, 1, $_); exec @ARGV"
+    show = keyctl % '$_ = " " x 99; syscall(&SYS_keyctl, 6, -3, $_, 99); print "ring:$_"'
+    report = probe(site, f"{join} {RENEW}", show)[1]
+    check("ring:" in report and "roots-ring" not in report, report)
 
 
 @test("the test of an owner's route inherits nothing from root, not even its memory")
