@@ -98,7 +98,7 @@ static bool prepare_connection(struct doctor *d, const struct cli *cli)
         return false;
     }
     if (rc == RC_OK) {
-        login_guard_begin(&d->guard, c, d->now_s);
+        login_guard_begin(&d->guard, c);
         connect_renew(&c->choice, &c->loop, &c->settings);
     }
     if (c->settings.endpoints_n > 0) {

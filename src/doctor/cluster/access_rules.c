@@ -3,8 +3,8 @@
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/membership.h"
 #include "doctor/cluster/metric.h"
-#include "doctor/cluster/sshd_refusal.h"
 #include "pki/trust/route.h"
+#include "setup/profile/refusals.h"
 #include "setup/profile/renew.h"
 
 #include <inttypes.h>

@@ -4,8 +4,8 @@
 #include "core/text/address.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
-#include "doctor/cluster/sshd_refusal.h"
 #include "net/io/address.h"
+#include "setup/profile/refusals.h"
 
 #include <inttypes.h>
 

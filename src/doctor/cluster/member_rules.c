@@ -2,8 +2,8 @@
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
 #include "doctor/cluster/metric.h"
-#include "doctor/cluster/sshd_refusal.h"
 #include "pki/trust/route.h"
+#include "setup/profile/refusals.h"
 
 #include <inttypes.h>
 

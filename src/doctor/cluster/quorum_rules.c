@@ -1,7 +1,7 @@
 /* Rules about a cluster that has no quorum. Only the first cause that is found is reported. */
 #include "core/base/mem.h"
 #include "doctor/cluster/inner.h"
-#include "doctor/cluster/sshd_refusal.h"
+#include "setup/profile/refusals.h"
 
 #define QUORUM_RULE                                                                                \
     "a cluster serves requests only while more than half of its voting members are running"

@@ -1,21 +1,9 @@
-#include "doctor/cluster/sshd_refusal.h"
-
+/* sshd_refusal - explains that a member's machine is running, but that its SSH port or its sshd
+ * refuses the connection. */
 #include "core/base/ip.h"
 #include "doctor/cluster/inner.h"
 #include "pki/trust/route.h"
-#include "ssh/client/link.h"
-
-enum sshd_refusal sshd_refusal_of(const char *error)
-{
-    if (strstr(error, "kex_exchange_identification") ||
-        (strstr(error, "ssh: connect to host ") && strstr(error, "Connection refused")))
-        return SSHD_REFUSES_CONNECTION;
-    /* The last text is how a server of an earlier release reports a refusal by PAM. */
-    if (strstr(error, BASTION_CERT_REFUSED) || strstr(error, LINK_CLOSED_ON_LOGIN) ||
-        strstr(error, "Connection closed by "))
-        return SSHD_REFUSES_LOGIN;
-    return SSHD_NO_REFUSAL;
-}
+#include "setup/profile/refusals.h"
 
 const char *exam_sshd_error(const struct exam *e, const struct pb_peer_link *link)
 {

@@ -39,6 +39,7 @@ enum rc connect_prepare(struct connection *c, const struct connect_sources *from
     if (from->avoid && connect_uses_route(&c->choice)) {
         ssh.avoid = from->avoid;
         ssh.avoid_arg = from->avoid_arg;
+        ssh.notes.dir = NULL;
         ssh.one_attempt = true;
         ssh.refresh = NULL; /* it would log in again, on another thread */
     }

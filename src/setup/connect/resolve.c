@@ -7,6 +7,7 @@
 #include "setup/connect/flags.h"
 #include "setup/profile/follow.h"
 #include "setup/profile/local_ports.h"
+#include "setup/profile/refusals.h"
 #include "setup/profile/renew.h"
 
 #include <unistd.h>
@@ -194,8 +195,10 @@ static enum rc find_endpoints(struct connect_choice *c, struct blocking_loop *lo
 struct bastion_options connect_ssh_options(const struct connect_choice *c)
 {
     struct bastion_options ssh = bastion_options_of(&c->values);
-    if (connect_origin(c, "ssh-url") == CONNECT_DIRECTORY)
+    if (connect_origin(c, "ssh-url") == CONNECT_DIRECTORY) {
         follow_route(&c->directory.profile, &ssh);
+        ssh.notes = refusals_of_logins(&c->directory.profile);
+    }
     return ssh;
 }
 

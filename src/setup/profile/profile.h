@@ -138,7 +138,7 @@ MUST_USE enum rc profile_use_route(const char *dir, bool use, struct err *err); 
 MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
 MUST_USE enum rc profile_set_listen(const char *dir, const char *ports, struct err *err);
 MUST_USE enum rc profile_set_refusals(const char *dir, struct slice text, struct err *err);
-/* Append the text of profile_set_refusals, unless the SSH certificate has been replaced since. */
+/* Append the text of profile_set_refusals, unless the SSH certificate or the route is newer. */
 void profile_read_refusals(const char *dir, struct buf *out);
 MUST_USE enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err);
 /* Return the comma-separated URLs at which the tunnel listens, or "" if there is no tunnel. */

@@ -485,13 +485,20 @@ enum rc profile_set_refusals(const char *dir, struct slice text, struct err *err
                : rc;
 }
 
+static bool has_changed_since(const char *dir, const char *name, struct timespec t)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/%s", dir, name);
+    struct stat st;
+    return stat(path, &st) != 0 || st.st_mtim.tv_sec > t.tv_sec ||
+           (st.st_mtim.tv_sec == t.tv_sec && st.st_mtim.tv_nsec > t.tv_nsec);
+}
+
 void profile_read_refusals(const char *dir, struct buf *out)
 {
     AUTO(mem_free_at) char *notes = mem_printf("%s/" PROFILE_REFUSALS_FILE, dir);
-    AUTO(mem_free_at) char *cert = mem_printf("%s/" ROUTE_CERT_FILE, dir);
     struct stat noted;
-    struct stat issued;
-    if (stat(notes, &noted) == 0 && stat(cert, &issued) == 0 && issued.st_mtime <= noted.st_mtime)
+    if (stat(notes, &noted) == 0 && !has_changed_since(dir, ROUTE_CERT_FILE, noted.st_mtim) &&
+        !has_changed_since(dir, ROUTE_FILE, noted.st_mtim))
         (void)!profile_read_file(dir, PROFILE_REFUSALS_FILE, out, NULL);
 }
 

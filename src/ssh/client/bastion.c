@@ -315,6 +315,8 @@ enum rc bastion_open(struct io_loop *loop, const struct bastion_options *opt, st
     b->one_attempt = opt->one_attempt;
     b->avoid = opt->avoid;
     b->avoid_arg = opt->avoid_arg;
+    b->notes = opt->notes;
+    b->notes.dir = opt->notes.dir ? arena_string(&b->arena, slice_str(opt->notes.dir)) : NULL;
     if (opt->refresh)
         bastion_refresh_init(b, opt);
     if (b->has_list && !opt->also_local)

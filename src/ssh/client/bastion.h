@@ -53,6 +53,14 @@
  * heartbeat waits behind this much of a snapshot. */
 #define BASTION_UNSENT_MAX (32u << 10)
 
+/* Lets short-lived programs share their refused logins through a directory. */
+struct bastion_notes {
+    /* Returns true, and sets *why, if no login to the host may be tried now. */
+    bool (*find)(const char *dir, const char *host, struct err *why);
+    void (*add)(const char *dir, const char *host, const char *error);
+    const char *dir; /* NULL if there are no notes */
+};
+
 struct bastion_options {   /* The strings need to be valid only during bastion_open. */
     struct tunnel_url url; /* the SSH host; if url.url is NULL, connections are made directly */
     /* external SSH client such as "ssh", run with -W for each connection; may be NULL or "" */
@@ -76,6 +84,7 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     /* Optional: returns the error for a host that must not be contacted, or NULL. */
     const char *(*avoid)(void *arg, const char *host);
     void *avoid_arg;
+    struct bastion_notes notes;
 };
 
 /* clang-format off */

@@ -145,6 +145,9 @@ static void on_closed(void *arg, enum rc rc, const char *why)
     note_failure(h, rc, why);
     if (!was_ready && rc != RC_CANCELED)
         pause_end(h->bastion->env, h->name, outcome, &h->failure);
+    if (!was_ready && h->bastion->notes.dir &&
+        (outcome.result == SSH_ATTEMPT_REFUSED || outcome.result == SSH_ATTEMPT_CLOSED))
+        h->bastion->notes.add(h->bastion->notes.dir, h->name, h->failure.text);
     if (was_ready && rc != RC_CANCELED && h->bastion->fails_over)
         wake_others(h);
     if (was_ready) /* an established session was lost: log in again for the waiting connections */
@@ -200,6 +203,11 @@ void bastion_host_log_in(struct bastion_host *h)
 {
     static const struct ssh_session_ops ops = {on_ready, on_closed, .notice = on_notice};
     const struct bastion *b = h->bastion;
+    struct pause noted = {.ns = UINT64_MAX};
+    if (b->notes.dir && b->notes.find(b->notes.dir, h->name, &noted.failure)) {
+        observe_pause(h, &noted);
+        return;
+    }
     const struct pause p = pause_begin(b->env, &(struct pause_attempt){h->name, h->settings.host,
                                                                        bastion_host_share(h),
                                                                        h->settings.listed.stamp});

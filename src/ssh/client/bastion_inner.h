@@ -43,6 +43,7 @@ struct bastion {
     bool one_attempt;
     const char *(*avoid)(void *arg, const char *host);
     void *avoid_arg;
+    struct bastion_notes notes;
     bool try_names;
     bool unattended;
     bool draining;

@@ -107,6 +107,37 @@ def refused_logins(scratch):
     site.sh("app", f"moat leave --yes && test ! -e {NOTES}")
 
 
+@test("any number of commands cause one refused login at each member, until the notes end", tier="ci")
+def refused_commands(scratch):
+    site = with_client(scratch, *MEMBERS)
+    site.only_port_22()
+    extra = "/etc/ssh/sshd_config.d/admins.conf"
+
+    def change_sshd(line, hosts):
+        for host in hosts:
+            site.sh(host, f"{line} && systemctl reload ssh")
+            eventually(site, "app", f"ssh-keyscan -t ed25519 {site.address(host)} | grep -q ed25519")
+
+    change_sshd(f"echo 'AllowUsers root' >{extra}", MEMBERS)
+    get = "moat ctl --dial-timeout 3s --command-timeout 3s get key 2>said || true"
+    wait_for(lambda: site.sh("app", f"{get}; cat {NOTES} || true").count("\n") == 3, WAIT_S, "the notes")
+    same(connections(site, "app", f"{repeated(2, get)}; moat join --renew || true; {DOCTOR} || true"),
+         [0, 0, 0])
+    has(site.sh("app", "cat said"), "refuses this machine's SSH certificate", f"unless you delete {NOTES}")
+    check(sum(connections(site, "app", f"MOAT_SSH_EXEMPT=1 {get}")) > 0, "an exempt command has waited")
+
+    change_sshd(f"rm {extra}", ["two"])
+    site.sh("app", f"cp {NOTES} notes")
+    for line in f"rm {NOTES}", "touch .config/moat/key.pem-cert.pub", "touch .config/moat/route.pem":
+        site.sh("app", "find .config/moat -type f | xargs touch -d '2 minutes ago' && "
+                       f"cp notes {NOTES} && touch -d '1 minute ago' {NOTES} && {line} && {CTL} get key")
+
+    site.sh("two", "echo 'account required pam_succeed_if.so user = root' >>/etc/pam.d/sshd")
+    only_two = get.replace(" get ", f" --endpoints https://{site.address('two')}:2379 get ")
+    age = f"sed -i \"s/^[0-9]*/$(($(date +%s) - 60))/\" {NOTES}"
+    same(connections(site, "app", f"rm -f {NOTES}; " + repeated(3, f"{only_two}; {age}"))[1], 2)
+
+
 @test("doctor and ctl name port 22's rate limit, and do not give up members that are running", tier="ci")
 def rejected_connections(scratch):
     site = with_client(scratch, *MEMBERS)
