@@ -78,7 +78,7 @@ void bastion_listed_note_channel(struct bastion_host *h, const char *prohibited)
         return;
     l->channels = prohibited ? BASTION_PROHIBITED : BASTION_PERMITTED;
     if (prohibited) {
-        outcome.result = SSH_ATTEMPT_FAILED;
+        outcome.result = SSH_ATTEMPT_EARLY;
         err_set(&failure, RC_CLOSED, "%s", prohibited);
     }
     pause_end(h->bastion->env, h->name, outcome, prohibited ? &failure : NULL);

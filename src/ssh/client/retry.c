@@ -8,6 +8,7 @@
 
 #define QUICK_MS_MIN 50u
 #define SECOND_MS    1000u /* the pause after the first failure */
+#define THIRD_MS     2500u /* the pause after the second login to a host whose server is starting */
 /* A host without bans is retried after this long for each refusal, up to three times as long. */
 #define REFUSAL_STEP_MS 10000u
 #define REFUSAL_STEPS   3u
@@ -90,8 +91,11 @@ uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
     uint64_t regular_ns = after(r->begun_ns, ms + ms * r->jitter / 10000);
     if (r->woken)
         return min_u64(regular_ns, burst_due_ns(r));
-    if (r->failures == 1 && r->result != SSH_ATTEMPT_CLOSED)
-        return min_u64(regular_ns, max_u64(after(r->ended_ns, SECOND_MS), burst_due_ns(r)));
+    /* A new member knows no peers before the leader has reached it, so it cannot end the pause. */
+    bool is_starting = r->failures == 2 && r->result == SSH_ATTEMPT_EARLY;
+    if (is_starting || (r->failures == 1 && r->result != SSH_ATTEMPT_CLOSED))
+        return min_u64(regular_ns, max_u64(after(r->ended_ns, is_starting ? THIRD_MS : SECOND_MS),
+                                           burst_due_ns(r)));
     return regular_ns;
 }
 
@@ -119,7 +123,8 @@ void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t n
     if (result == SSH_ATTEMPT_WORKED)
         r->wakes = 0;
     /* A wake during the attempt still applies if the attempt came just too early. */
-    r->woken &= result == SSH_ATTEMPT_UNANSWERED || result == SSH_ATTEMPT_FAILED;
+    r->woken &= result == SSH_ATTEMPT_UNANSWERED || result == SSH_ATTEMPT_FAILED ||
+                result == SSH_ATTEMPT_EARLY;
     if (r->failures == 0)
         r->failing_ns = now_ns;
     r->failures = result == SSH_ATTEMPT_WORKED ? 0 : r->failures + (r->failures < UINT32_MAX);

@@ -51,7 +51,8 @@ enum ssh_retry_host {
 enum ssh_retry_result {
     SSH_ATTEMPT_WORKED,
     SSH_ATTEMPT_UNANSWERED, /* the host is off or unreachable, so it has counted nothing */
-    SSH_ATTEMPT_FAILED,     /* the connection was rejected, or the session was of no use */
+    SSH_ATTEMPT_FAILED,     /* the connection was rejected, or the session ended at once */
+    SSH_ATTEMPT_EARLY,      /* the login has worked, but the server behind sshd is not running */
     /* The connection closed during the login. PAM refuses in this way, but sshd may also have been
      * stopped, so only a repetition counts as a refusal. */
     SSH_ATTEMPT_CLOSED,

@@ -32,8 +32,8 @@ struct program {
 struct world {
     struct rng rng;
     uint64_t now_ms;
-    enum ssh_retry_result sshd; /* the answer to a connection that passes the firewall */
-    struct events counted;      /* by ufw */
+    enum ssh_retry_result sshd;           /* the answer to a connection that passes the firewall */
+    struct events counted;                /* by ufw */
     uint64_t refusals, first_ms, last_ms; /* fail2ban's record */
     unsigned attempts, blocked;
     bool banned;
@@ -257,6 +257,18 @@ static void a_connection_that_closes_during_two_logins_counts_as_refused(void **
     assert_int_equal(w.attempts, 2);
 }
 
+static void a_starting_server_gets_three_quick_logins_and_no_block(void **state)
+{
+    struct world w;
+    (void)state;
+    world_init(&w, 1, SSH_ATTEMPT_EARLY);
+    start(&w, SSH_SHARE_MEMBER);
+    run(&w, 4);
+    assert_int_equal(w.attempts, 3);
+    run(&w, HOUR_S);
+    assert_int_equal(w.blocked, 0);
+}
+
 static void sessions_that_end_at_once_leave_room_for_the_administrator(void **state)
 {
     struct world w;
@@ -317,6 +329,7 @@ int main(void)
         cmocka_unit_test(a_member_that_restarts_in_a_loop_causes_no_ban),
         cmocka_unit_test(a_restart_after_a_repair_ends_the_pause_after_a_refusal),
         cmocka_unit_test(a_connection_that_closes_during_two_logins_counts_as_refused),
+        cmocka_unit_test(a_starting_server_gets_three_quick_logins_and_no_block),
         cmocka_unit_test(sessions_that_end_at_once_leave_room_for_the_administrator),
         cmocka_unit_test(a_silent_host_or_a_hub_is_retried_quickly_for_two_minutes),
         cmocka_unit_test(an_exempt_host_is_always_retried_quickly),
