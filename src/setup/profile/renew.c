@@ -132,8 +132,9 @@ enum rc renew_explain(const struct profile *p, const char *failure, struct err *
                    ? RC_PERMISSION
                    : enrol_again(
                          p,
-                         "is refused by sshd: this machine has missed a rotation of the CAs, or "
-                         "that host is no longer a member, which `moat doctor` there shows",
+                         "is refused by sshd. First run `moat doctor` on that host, which shows a "
+                         "fault of its sshd, or that it is no longer a member. If all members "
+                         "refuse it, this machine may have missed a rotation of the CAs",
                          err);
     return enrol_again(p,
                        "is from a CA that the server does not use: this machine has missed a "

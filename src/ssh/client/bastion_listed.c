@@ -62,7 +62,8 @@ struct err bastion_listed_explain(const struct bastion_host *h, enum rc rc, cons
                 bastion_host_share(h) == SSH_SHARE_CLIENT
                     ? ": wait 30 s. To share one connection among commands, run `moat join --ssh "
                       "--listen 12379`"
-                    : "");
+                : h->bastion->is_member ? ""
+                                        : ": wait 30 s");
     return err.rc != RC_OK ? err : original;
 }
 

@@ -22,7 +22,7 @@ struct server_conn {
     struct timer retry;
     struct ssh_retry history;
     enum ssh_retry_host seen; /* from the last link that the host has greeted */
-    uint32_t failures; /* failed attempts since the last login */
+    uint32_t failures;        /* failed attempts since the last login */
     uint64_t logins;
     uint64_t since_ns; /* when the host last connected or disconnected */
     char *failure;     /* the last error message */

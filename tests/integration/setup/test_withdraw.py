@@ -137,6 +137,8 @@ class Cluster(Named):
 # ---- The ways to withdraw access. Each prepares a victim, and returns a Way. ----
 
 class Way:
+    """The command that withdraws one victim's access."""
+
     def __init__(self, command, credentials, then=None):
         self.command = command
         self.credentials = credentials  # what TLS must refuse afterwards
