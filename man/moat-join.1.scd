@@ -175,8 +175,14 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 
 *--unprivileged*
 	With *--renew* or *--forward*, when run as root, talk to the cluster as the account *moat-client*, or as *nobody* if
-	that account does not exist. That process works on a copy of the client directory in _/tmp_. The services use this
-	option; see docs/reference/services.md. For other accounts, the option has no effect.
+	that account does not exist. That process works on a copy of the client directory, in the unit's runtime directory
+	or else in _/tmp_. The services use this option; see docs/reference/services.md. For other accounts, the option has
+	no effect.
+
+*--sandbox* _UNIT_
+	Let *moat-renew@root.service* or *moat-listen@root.service* write to its client directories. Both units run this
+	command whenever they start. If the directories have changed, it writes a drop-in file below _/run_, and reloads
+	systemd.
 
 *--renew*
 	See *Renewal* above.

@@ -11,6 +11,7 @@
 #include "setup/profile/places.h"
 #include "setup/profile/renew.h"
 #include "setup/service/child.h"
+#include "setup/service/sandbox.h"
 #include "setup/service/worker.h"
 #include "setup/tunnel/client_join.h"
 
@@ -282,12 +283,22 @@ static int start_again(struct cli *cli)
                            "`moat init`, `moat invite` and `moat hub invite` print a token");
 }
 
+static int update_sandbox(struct cli *cli)
+{
+    struct setup s = {.cli = cli};
+    const char *unit = flag_string(&cli->flags, "sandbox");
+    const char *hub_dir = hub_members_has_clients() ? hub_members_dir() : NULL;
+    return setup_end(&s, sandbox_update(&s, unit, hub_dir));
+}
+
 int moat_join(struct cli *cli)
 {
     if (!setup_choose_format(cli))
         return 2;
     if (flag_bool(&cli->flags, "forward"))
         return forward(cli);
+    if (flag_changed(&cli->flags, "sandbox"))
+        return update_sandbox(cli);
     if (cli->args.n == 0 && flag_changed(&cli->flags, "to"))
         return cli_usage_error(cli, "--to needs a token");
     if (cli->args.n == 0 && flag_changed(&cli->flags, "listen") && !flag_bool(&cli->flags, "ssh"))

@@ -72,10 +72,15 @@ static enum rc update_hub(const char *dir, const char *cluster, struct texts all
     return changed ? enrol_store_save(&store, err) : rc;
 }
 
+const char *hub_members_dir(void)
+{
+    return ENROL_SYSTEM_HUB "/" ENROL_DIR;
+}
+
 bool hub_members_has_clients(void)
 {
     AUTO(enrol_store_close) struct enrol_store store = {.dir = -1};
-    (void)!enrol_store_open(&store, ENROL_SYSTEM_HUB "/" ENROL_DIR, NULL);
+    (void)!enrol_store_open(&store, hub_members_dir(), NULL);
     for (size_t i = 0; i < store.records.n; i++)
         if (*store.records.v[i].invitation)
             return true;

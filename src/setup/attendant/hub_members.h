@@ -15,6 +15,7 @@ void hub_members_renew(void);
 /* The steps of hub_members_renew. Only hub_members_ask uses the network, and it needs no
  * privileges. `urls` has one of the members' client URLs on each line. */
 bool hub_members_has_clients(void);
+const char *hub_members_dir(void); /* the only directory that hub_members_store changes */
 void hub_members_ask(struct buf *urls);
 void hub_members_store(struct slice urls);
 

@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'child.c',
+  'sandbox.c',
   'service.c',
   'systemd.c',
   'tool.c',
