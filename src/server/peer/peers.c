@@ -101,6 +101,13 @@ void peers_reconnect(struct peers *p)
         sender_reconnect(p->senders[i]);
 }
 
+void peers_wake_absent(struct peers *p)
+{
+    for (size_t i = 0; i < p->n && io_loop_is_tunneled(p->opt.loop); i++)
+        if (sender_is_up(p->senders[i]) && !receivers_include(p, sender_id(p->senders[i])))
+            sender_reconnect(p->senders[i]);
+}
+
 void peers_note_source(struct peers *p, uint64_t id, struct slice address)
 {
     struct peer_source source = {.id = id};

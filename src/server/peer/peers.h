@@ -79,6 +79,9 @@ void peers_free(struct peers *p);
 void peers_turn(struct peers *p);
 /* The loop now dials through SSH: forget the source addresses, and connect to each member again. */
 void peers_reconnect(struct peers *p);
+/* Over SSH, connect again to each member that has no connection to this one. The new connection
+ * ends that member's pause after a refused login. */
+void peers_wake_absent(struct peers *p);
 /* Fetch a snapshot from the leader, because this member cannot catch up from the log
  * (member_options.on_snapshot). */
 void peers_fetch(struct peers *p, uint64_t leader, uint64_t index);

@@ -102,6 +102,13 @@ void server_stop_listening(struct server *s)
     listeners_close(&s->listeners);
 }
 
+static void on_sshd_repaired(struct own_sshd_watch *w)
+{
+    const struct server *s = CONTAINER_OF(w, struct server, sshd);
+    if (s->peer_transport.peers)
+        peers_wake_absent(s->peer_transport.peers);
+}
+
 void server_watch_sshd(struct server *s)
 {
     const struct conf *c = s->conf;
@@ -113,7 +120,7 @@ void server_watch_sshd(struct server *s)
     const struct conf_url *peer = c->initial_advertise_peer_urls.v;
     const struct own_sshd_check member = {
         c->pki, peer->host, {c->advertise_client_urls.v[0].port, peer->port}};
-    own_sshd_watch_start(&s->sshd, s->loop, &member);
+    own_sshd_watch_start(&s->sshd, s->loop, &member, on_sshd_repaired);
 }
 
 void server_follow_route(void *server)

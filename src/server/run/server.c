@@ -22,6 +22,8 @@ static void on_hangup(void *arg)
     tls_config_reload(&s->peers);
     audit_log_reopen(s->audit);
     own_sshd_watch_hurry(&s->sshd);
+    if (s->peer_transport.peers)
+        peers_wake_absent(s->peer_transport.peers);
 }
 
 /* Start the server without waiting for a quorum, because `systemctl start` must return on a

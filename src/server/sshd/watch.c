@@ -30,8 +30,10 @@ static void report(struct own_sshd_watch *w, enum own_sshd_state state)
                  STR(w->check.why), "effect",
                  STR("members and clients cannot open new connections to this member; run `moat "
                      "doctor` as root on this machine"));
-    else if (state == OWN_SSHD_OK && w->reported != OWN_SSHD_UNKNOWN)
+    if (state == OWN_SSHD_OK && w->reported != OWN_SSHD_UNKNOWN) {
         log_info(env->log, "sshd.check_passed", "what", STR("sshd admits the members again"));
+        w->on_repaired(w);
+    }
     w->reported = state;
 }
 
@@ -105,11 +107,13 @@ static void on_timer(struct timer *t)
 }
 
 void own_sshd_watch_start(struct own_sshd_watch *w, struct io_loop *loop,
-                          const struct own_sshd_check *member)
+                          const struct own_sshd_check *member,
+                          void (*on_repaired)(struct own_sshd_watch *w))
 {
     if (w->timer.fire)
         return;
-    *w = (struct own_sshd_watch){.loop = loop, .settings = *member, .timer.fire = on_timer};
+    *w = (struct own_sshd_watch){
+        .loop = loop, .settings = *member, .on_repaired = on_repaired, .timer.fire = on_timer};
     env_after(io_loop_env(loop), &w->timer, (uint64_t)OWN_SSHD_SOON_S * NS_PER_S);
 }
 

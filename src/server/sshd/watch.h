@@ -16,6 +16,7 @@
 struct own_sshd_watch { /* {0} is not started */
     struct io_loop *loop;
     struct own_sshd_check settings; /* the caller's fields of each check */
+    void (*on_repaired)(struct own_sshd_watch *w);
     struct own_sshd_check check;
     struct timer timer;
     struct job job; /* while `working`, the worker owns `check` and the next two fields */
@@ -29,9 +30,10 @@ struct own_sshd_watch { /* {0} is not started */
 };
 
 /* Start the checks, unless they are started. The strings in `member`, and *w, must stay valid until
- * the loop is freed. */
+ * the loop is freed. `on_repaired` is called when a check passes after a failure. */
 void own_sshd_watch_start(struct own_sshd_watch *w, struct io_loop *loop,
-                          const struct own_sshd_check *member);
+                          const struct own_sshd_check *member,
+                          void (*on_repaired)(struct own_sshd_watch *w));
 /* Check now, unless a failed login has caused a pause. */
 void own_sshd_watch_hurry(struct own_sshd_watch *w);
 void own_sshd_watch_metrics(const struct own_sshd_watch *w, struct buf *out);

@@ -17,7 +17,9 @@
 #include "ssh/client/bastion.h"
 
 #define FIRST_RELEASE "0.5.0" /* whose servers follow a route */
-#define WAIT_NOTE     "Members and clients that sshd has refused will log in again within 12 minutes."
+#define WAIT_NOTE                                                                                  \
+    "Clients that sshd has refused will log in again within 12 minutes, and members usually at "   \
+    "once."
 
 struct publishing {
     struct node *n;
@@ -336,6 +338,9 @@ static enum rc republish(struct publishing *p, bool changed)
         rc = reach_self(p);
     if (rc == RC_OK && !listed)
         forget_failure(n);
+    /* The server then connects to the members that sshd has refused, which ends their pause. */
+    if (rc == RC_OK && repaired && asked == RC_OK)
+        rc = service_reload(&n->server);
     if (rc == RC_OK && repaired)
         setup_say(WAIT_NOTE);
     return rc;

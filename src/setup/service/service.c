@@ -107,6 +107,11 @@ enum rc service_start(struct service *v)
     return child_start(v);
 }
 
+enum rc service_reload(struct service *v)
+{
+    return service_is_unit(v) ? control(v, ARGV("reload", v->unit)) : RC_OK;
+}
+
 enum rc service_restart(struct service *v)
 {
     if (service_is_unit(v))

@@ -42,6 +42,8 @@ MUST_USE enum rc service_enable(const struct service *v);
 /* Start the service unless it is running, and wait until it is ready. */
 MUST_USE enum rc service_start(struct service *v);
 MUST_USE enum rc service_restart(struct service *v);
+/* Send SIGHUP to a running service, if it is a unit. */
+MUST_USE enum rc service_reload(struct service *v);
 MUST_USE enum rc service_stop(const struct service *v);
 /* Stop and disable the service. A failure is ignored. */
 void service_disable(const struct service *v);

@@ -87,6 +87,19 @@ def refused_by_pam(scratch):
     eventually(site, "two", "ss -Htn sport = :22 dst 10.0.0.3 | grep .")
 
 
+@test("a member that a repaired sshd has refused returns without a restart of either server", tier="ci")
+def repaired(scratch):
+    site = with_client(scratch, "one", "two", "three")
+    site.sh("two", "rm /etc/ssh/sshd_config.d/00-moat-forward.conf && kill -HUP 1")
+    site.sshd["two"].logs_exactly(3, "Server listening on 0.0.0.0")
+    eventually(site, "one", "moat ctl move-leader $(moat ctl member list | grep ' one,' | cut -d, -f1)")
+    cut_sessions(site, "two", "three")
+    wait_for(lambda: "10.0.0.2 refuses this machine's SSH" in site.log("three"), 2 * WAIT_S, "the refusal")
+    seen = len(site.log("three"))
+    check("Restarted" not in site.sh("two", "moat join --ssh"), "the server was restarted")
+    wait_for(lambda: "established TCP" in site.log("three")[seen:], 2 * WAIT_S, "the link")
+
+
 @test("a member that all others refuse makes at most two logins at each, even with doctor", tier="ci")
 def refused_everywhere(scratch):
     site = with_client(scratch, "one", "two", "three")
