@@ -392,9 +392,10 @@ reports_refusal()
         on "$1" journalctl -u moat --since "@$(($2 / 1000))" | grep sshd.check_failed
 }
 
-# The command logs in to each member.
+# The command logs in to each member. After a refused login, its error says which file to delete.
 client_reaches_all()
 {
+    on app rm -f /root/.config/moat/ssh-refusals
     on app moat ctl endpoint health --cluster || not sleep 15 # below ufw's limit
 }
 
