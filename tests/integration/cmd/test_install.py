@@ -252,7 +252,9 @@ def with_services(scratch):
     same(files_below(stage / "etc/moat"), samples)
     same((stage / "etc/moat/hub.conf").read_text("ascii"), "Port 22\n")
     units = stage / "usr/local/lib/systemd/system"
-    same(files_below(units), {"moat.service", *files_below(debian / "system")})
+    drop_ins = {f"moat-{unit}@root.service.d/{name}" for unit in ("renew", "listen")
+                for name in files_below(debian / "root")}
+    same(files_below(units), {"moat.service", *files_below(debian / "system"), *drop_ins})
     has((units / "moat-hub.service").read_text("utf-8"), "ExecStart=/usr/local/bin/moat hub")
     accounts = re.findall(r"(?m)^u (\S+)", (stage / "usr/local/lib/sysusers.d/moat.conf").read_text("ascii"))
     same(accounts, re.findall(r"account (moat\S*) /", (debian / "functions.sh").read_text("utf-8")))

@@ -1,16 +1,24 @@
 """Servers with the v2 API, and etcdctl in v2 mode."""
 
 import socket
+import urllib.request
 
 import etcd
-from harness import MOAT, free_port, plain_environment, run, same
+from harness import MOAT, WAIT_S, free_port, plain_environment, run, same, wait_for
 
 
 def start_etcd(scratch, name, *flags):
     server = etcd.Etcd(scratch, "3.4", name, f"http://127.0.0.1:{free_port()}")
     server.flags = ["--enable-v2", *flags]
     server.start()
+    # etcd stores the cluster's version some time after it is ready, which raises the v2 index.
+    wait_for(lambda: '"etcdcluster":"3.4' in version_of(server), WAIT_S, "the cluster's version")
     return server
+
+
+def version_of(server):
+    with urllib.request.urlopen(server.url + "/version", timeout=WAIT_S) as response:
+        return response.read().decode()
 
 
 def ctl(*words, status=0, **variables):

@@ -43,7 +43,7 @@ def findings(site, host):
 def single_member(scratch):
     site = Site(scratch, "one", separate=True)
     init = form(site, "one", options="--ssh")
-    has(init.log(), "Configuration management must keep", DROP_IN, f"Include {CONFIG}.d/*.conf")
+    init.logs("Configuration management must keep", DROP_IN, f"Include {CONFIG}.d/*.conf")
     reaches_state(site, "one", "ok")
     return site
 

@@ -22,7 +22,7 @@ def first_address(scratch):
     lab.fails(f"moat join {token} --to 80", "cannot reach the hub", "--address")
     lab.fails(f"moat join {token} --to 80 --address 'a b'", "invalid --address")
     joined = lab.join(token, "--to 81 --to 80 --address hub")
-    has(joined.log(), "Warning: --to is given 2 times", "using the last, --to 80")
+    joined.logs("Warning: --to is given 2 times", "using the last, --to 80")
     same(ask(8001), b"a")
     joined.kill()
     for flags in ("", "--address hub"):
