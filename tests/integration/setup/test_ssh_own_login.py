@@ -104,8 +104,9 @@ def changes(scratch):
 @test("doctor on a client reports a member's failed check, which ends when sshd's port opens", tier="ci")
 def closed_port(scratch):
     site = with_client(scratch, "one")
+    site.sh("one", "systemctl stop moat")  # the rule would cut a check that is in progress
     site.sh("one", "nft 'add table ip f; add chain ip f in { type filter hook input priority 0; }; "
-                   "add rule ip f in iif lo tcp dport 22 reject with tcp reset' && systemctl restart moat")
+                   "add rule ip f in iif lo tcp dport 22 reject with tcp reset' && systemctl start moat")
     reaches_state(site, "one", "unreachable")
     (found,) = findings(site, "app")
     same(found["id"], "sshd-refuses-members")
