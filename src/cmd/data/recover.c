@@ -37,9 +37,12 @@ static enum rc stop_service(const char *unit, struct err *err)
     return rc == RC_OK ? rc : err_set(err, rc, "%s", s.err.text);
 }
 
+/* What the command does besides creating the report. */
+enum report_mode { REPORT_ONLY, REPORT_AFTER_STOP, REPORT_THEN_PROMPT };
+
 /* Create the recovery report, which describes the local member's data. If run as root, this
  * function also switches the process to the account that owns the data. */
-static enum rc report_local(const struct cli *cli, bool stop, bool prompts, struct local_member *m,
+static enum rc report_local(const struct cli *cli, enum report_mode mode, struct local_member *m,
                             struct arena *arena, struct pb_recover_report *out, struct err *err)
 {
     struct account owner = {0};
@@ -48,10 +51,10 @@ static enum rc report_local(const struct cli *cli, bool stop, bool prompts, stru
                                    flag_string(&cli->flags, "wal-dir"), m, err);
     if (rc == RC_OK)
         rc = recover_find_owner(m, &owner, err);
-    if (rc == RC_OK && stop && *m->unit)
+    if (rc == RC_OK && mode == REPORT_AFTER_STOP && *m->unit)
         rc = stop_service(m->unit, err);
     if (rc == RC_OK)
-        rc = recover_become_owner(&owner, m, prompts, err);
+        rc = recover_become_owner(&owner, m, mode == REPORT_THEN_PROMPT, err);
     if (rc != RC_OK)
         return rc;
     rc = recover_report(&(struct recover_place){m->data_dir, m->wal_dir}, arena, out, &why);
@@ -152,7 +155,8 @@ int moat_recover_report(struct cli *cli)
         return cli_usage_error(cli, "accepts 0 arg(s), received %zu", cli->args.n);
     if (!cmd_wants_json(cli, &json))
         return 2;
-    enum rc rc = report_local(cli, flag_bool(&cli->flags, "stop"), false, &local, &arena, &r, &err);
+    enum rc rc = report_local(cli, flag_bool(&cli->flags, "stop") ? REPORT_AFTER_STOP : REPORT_ONLY,
+                              &local, &arena, &r, &err);
     if (rc == RC_OK && json)
         recover_reports_write(&r, &out);
     else if (rc == RC_OK)
@@ -512,8 +516,8 @@ static int take_over(const struct cli *cli, struct reports *r)
     /* Read the report files before calling report_local. That function switches the process to the
      * account that owns the data, and this account may not be allowed to read the files. */
     enum rc reading = read_files(cli, r, &unread);
-    enum rc rc =
-        report_local(cli, false, !flag_bool(&cli->flags, "yes"), &local, &r->arena, own, &err);
+    enum rc rc = report_local(cli, flag_bool(&cli->flags, "yes") ? REPORT_ONLY : REPORT_THEN_PROMPT,
+                              &local, &r->arena, own, &err);
     /* `again` means that an earlier `recover take` was interrupted. The operator confirmed that
      * run, so the checks and the prompt are skipped. */
     bool again = own->left_cluster_id != 0;

@@ -12,7 +12,7 @@ static bool is_invitee(struct slice name)
     if (name.n != prefix.n + ID_LEN || !slice_has_prefix(name, prefix))
         return false;
     for (size_t i = prefix.n; i < name.n; i++)
-        if (!memchr("0123456789abcdef", name.p[i], 16))
+        if (name.p[i] == 0 || !strchr("0123456789abcdef", name.p[i]))
             return false;
     return true;
 }

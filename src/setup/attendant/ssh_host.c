@@ -8,6 +8,7 @@
 #include "setup/attendant/inner.h"
 #include "setup/authority/member_url.h"
 #include "ssh/client/bastion.h"
+#include "ssh/client/pause.h"
 
 #define TRIAL_MS       10000u /* includes the time that a member needs to apply the route */
 #define TRIAL_PAUSE_MS 250u
@@ -96,12 +97,16 @@ static enum rc try_last_member(struct turn *t, struct ca_dir *ca, const struct r
 {
     AUTO(identity_close) struct identity own = {0};
     struct blocking_loop loop = {.stop_fd = -1};
+    struct address peer = {0};
     enum rc rc = open_identity(t, ca, route, &own);
     const struct bastion_options ssh = {.url = identity_member_url(&own), .unattended = true};
     if (rc == RC_OK)
         rc = blocking_loop_init(&loop, t->err);
     if (rc == RC_OK)
         rc = bastion_open(loop.io, &ssh, t->err);
+    /* The operator may have opened the port since the last trial, so end the pause after it. */
+    if (rc == RC_OK && member_url_parse(peer_url, &peer, NULL) == RC_OK)
+        pause_wake(io_loop_env(loop.io), peer.name, SSH_SIGN_CHANGED);
     if (rc == RC_OK)
         rc = await_handshake(t, &loop, peer_url);
     blocking_loop_fini(&loop);
