@@ -43,6 +43,17 @@ static struct connection *share_route(struct node *n)
     return n->route;
 }
 
+/* The shared loop runs only during requests. Send the ends of the closed connections now, because
+ * the command may continue for long, and a rotation waits for connections with an old certificate.
+ */
+static void flush_route(struct connection *c)
+{
+    const uint64_t flush_ms = 50;
+    const uint64_t deadline_ns = blocking_deadline(flush_ms);
+    while (c->loop.io && blocking_now_ns() < deadline_ns)
+        blocking_loop_wait(&c->loop, deadline_ns, -1);
+}
+
 static enum rc run_call(struct node *n, struct connection *c, struct membership_call call,
                         struct err *err)
 {
@@ -76,6 +87,8 @@ enum rc membership_call(struct node *n, const struct slice *url, struct membersh
     if (rc == RC_OK)
         rc = run_call(n, c, call, err);
     connect_close_client(c);
+    if (p.routed)
+        flush_route(c);
     return rc;
 }
 
@@ -88,7 +101,10 @@ static enum rc renew_own_dir(struct node *n, uint64_t timeout_ms, struct err *er
     struct connection *c = share_route(n);
     enum rc rc =
         connect_open_loop(c, &(struct bastion_options){.url = p.ssh, .unattended = true}, err);
-    return rc == RC_OK ? renew_on(&p, &c->loop, timeout_ms, &result, err) : rc;
+    if (rc == RC_OK)
+        rc = renew_on(&p, &c->loop, timeout_ms, &result, err);
+    flush_route(c);
+    return rc;
 }
 
 /* A restore by hand changes the ID, and `member update` changes the URL. A name may have passed to
