@@ -48,9 +48,7 @@ def unconfirmed(cluster, *users):
 
 
 def finishes(cluster):
-    # Over SSH, the CA's service can pause for 100 s before it tries a stopped member again.
-    seconds = (6 if cluster.over_ssh else 2) * WAIT_S
-    wait_for(lambda: status(cluster)["phase"] == "none", seconds, "the end of the rotation")
+    wait_for(lambda: status(cluster)["phase"] == "none", 2 * WAIT_S, "the end of the rotation")
     new = Path(CA, "servers.pem").read_bytes()
     same(new.count(b"BEGIN"), 2)
     check(Path(CA, "ca/tls-1/cert.pem").read_bytes() not in new, "the old CA is still trusted")
