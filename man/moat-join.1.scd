@@ -138,6 +138,7 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	Run *moat join --ssh*, without a token, after sshd's port or host key has changed. To store a new port or key, the
 	cluster must have a quorum, and _moat-ca.service_ or another attendant must run on the CA's machine. A repair needs
 	neither. If the repaired member has no quorum, the command restarts _moat.service_, so that the members reconnect.
+	Otherwise, it reloads the service.
 
 	To switch an existing cluster to SSH, so that it needs only port 22, run *moat join --ssh* on each member. All
 	members must run moat 0.5.0 or later. The members switch to SSH only after you have run the command on the last

@@ -50,7 +50,7 @@ struct probe {
     bool cert_requested;  /* the server requested a client certificate */
     bool accepted;        /* the server accepted the client, including any certificate it sent */
     int alert;            /* TLS alert code that the server sent; 0 if none */
-    char why[128];        /* why the connection or the handshake failed; "" if unknown */
+    char why[256];        /* why the connection or the handshake failed; "" if unknown */
     const char *protocol; /* static string such as "TLSv1.3"; NULL if the handshake failed */
     const char *cipher;
     char alpn[16];         /* negotiated protocol such as "h2"; "" if none */

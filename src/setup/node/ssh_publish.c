@@ -339,8 +339,11 @@ static enum rc republish(struct publishing *p, bool changed)
     if (rc == RC_OK && !listed)
         forget_failure(n);
     /* The server then connects to the members that sshd has refused, which ends their pause. */
-    if (rc == RC_OK && repaired && asked == RC_OK)
-        rc = service_reload(&n->server);
+    if (rc == RC_OK && repaired && asked == RC_OK && service_reload(&n->server) != RC_OK) {
+        setup_say("Send SIGHUP to the server, so that the members reconnect now (%s).",
+                  p->s->err.text);
+        p->s->err = (struct err){0};
+    }
     if (rc == RC_OK && repaired)
         setup_say(WAIT_NOTE);
     return rc;

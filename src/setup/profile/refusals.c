@@ -2,7 +2,6 @@
 
 #include "core/base/text.h"
 #include "core/base/value.h"
-#include "core/cli/environment.h"
 #include "etcd/client/calls.h"
 #include "ssh/client/pause.h"
 
@@ -116,8 +115,7 @@ static bool find_login(const char *dir, const char *host, struct err *why)
 
 struct bastion_notes refusals_of_logins(const struct profile *p)
 {
-    const char *exempt = environment_get(PAUSE_EXEMPT_VARIABLE);
-    if (!p->routed || p->tests_route || (exempt && strcmp(exempt, "1") == 0))
+    if (!p->routed || p->tests_route || pause_is_exempt())
         return (struct bastion_notes){0};
     return (struct bastion_notes){find_login, refusals_add, p->dir};
 }

@@ -48,11 +48,16 @@ static void unlock(void)
     (void)pthread_mutex_unlock(&table.lock);
 }
 
+bool pause_is_exempt(void)
+{
+    const char *value = environment_get("MOAT_SSH_EXEMPT");
+    return value && strcmp(value, "1") == 0;
+}
+
 enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, enum ssh_retry_host seen)
 {
-    const char *exempt = environment_get(PAUSE_EXEMPT_VARIABLE);
     bool is_direct = !host->jump && !host->proxy_command && !host->proxy_url;
-    if ((exempt && strcmp(exempt, "1") == 0) ||
+    if (pause_is_exempt() ||
         (is_direct && (io_host_is_localhost(host->hostname) || io_ip_is_own(host->hostname))))
         return SSH_HOST_EXEMPT;
     return seen;

@@ -11,8 +11,8 @@
 #include "ssh/client/link.h"
 #include "ssh/client/retry.h"
 
-/* If this variable is 1, the operator has exempted this machine from the hosts' limits. */
-#define PAUSE_EXEMPT_VARIABLE "MOAT_SSH_EXEMPT"
+/* Report whether the operator has declared this machine exempt from the hosts' limits. */
+bool pause_is_exempt(void);
 
 /* Classify a host for the retry function. `seen` is from the last link that it has greeted. */
 enum ssh_retry_host pause_host_kind(const struct sshconf_host *host, enum ssh_retry_host seen);

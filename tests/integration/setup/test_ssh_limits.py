@@ -96,7 +96,7 @@ def repaired(scratch):
     cut_sessions(site, "two", "three")
     wait_for(lambda: "10.0.0.2 refuses this machine's SSH" in site.log("three"), 2 * WAIT_S, "the refusal")
     seen = len(site.log("three"))
-    check("Restarted" not in site.sh("two", "moat join --ssh"), "the server was restarted")
+    check("Restarted" not in site.sh("two", "moat join --ssh 2>&1"), "the server was restarted")
     wait_for(lambda: "established TCP" in site.log("three")[seen:], 2 * WAIT_S, "the link")
 
 

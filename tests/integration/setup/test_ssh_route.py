@@ -203,7 +203,8 @@ def unreachable_last_member(scratch):
     form(site, "", site.names)
     site.sh("etcd-2", REJECT_SSH.format(site.address("etcd-1")))
     site.sh("etcd-1", "moat join --ssh")
-    fails(site.run("etcd-2", "moat join --ssh"), "the CA's machine cannot reach", "still connect directly")
+    fails(site.run("etcd-2", "moat join --ssh"), "the CA's machine cannot reach", "blocking this machine",
+          "still connect directly")
     site.on(site.names, "test ! -e /etc/moat/pki/member-hosts && moat ctl put a 1")
     site.sh("etcd-2", "nft delete table ip admins")
     has(site.sh("etcd-1", "moat join --ssh"), "once more on another member")  # the CA's machine is not enough
