@@ -79,9 +79,10 @@ static bool has_examined_sshd(const struct exam *e, const struct survey_member *
 {
     bool examined =
         exam_has_finding(e, "sshd-unprepared") || exam_has_finding(e, "sshd-host-key-changed");
-    for (const struct rule_scope *s = e->report->scope; s < e->report->scope + e->report->scope_n;
-         s++)
+    for (size_t i = 0; i < e->report->scope_n; i++) {
+        const struct rule_scope *s = &e->report->scope[i];
         examined |= !s->why_not && strcmp(s->what, MACHINE_SSHD_LOGIN) == 0;
+    }
     return examined && exam_local_server(e, m);
 }
 

@@ -43,7 +43,8 @@ static const struct issued *find_due(const struct ca_dir *a, char serial[EVENT_S
     AUTO(mem_free_at) char *route = ca_path(a, "route.pem");
     if (access(route, F_OK) != 0)
         return NULL;
-    for (const struct issued *i = a->issued.v; i < a->issued.v + a->issued.n; i++) {
+    for (size_t k = 0; k < a->issued.n; k++) {
+        const struct issued *i = &a->issued.v[k];
         if (!needs_entry(a, i))
             continue;
         write_serial(i, serial);
