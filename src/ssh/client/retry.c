@@ -93,7 +93,9 @@ uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
         return min_u64(regular_ns, burst_due_ns(r));
     /* A new member knows no peers before the leader has reached it, so it cannot end the pause. */
     bool is_starting = r->failures == 2 && r->result == SSH_ATTEMPT_EARLY;
-    if (is_starting || (r->failures == 1 && r->result != SSH_ATTEMPT_CLOSED))
+    /* After a power cut, the server beside the program needs the limit for its own attempts. */
+    bool gives_way = share == SSH_SHARE_BESIDE_MEMBER && r->result == SSH_ATTEMPT_FAILED;
+    if (is_starting || (r->failures == 1 && r->result != SSH_ATTEMPT_CLOSED && !gives_way))
         return min_u64(regular_ns, max_u64(after(r->ended_ns, is_starting ? THIRD_MS : SECOND_MS),
                                            burst_due_ns(r)));
     return regular_ns;

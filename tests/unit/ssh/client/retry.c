@@ -146,6 +146,23 @@ static void a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked(voi
     }
 }
 
+static void a_boot_with_sshd_10_s_late_leaves_room_for_the_administrator(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 4 * SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_FAILED);
+        const struct program *member = start(&w, SSH_SHARE_MEMBER);
+        run(&w, rng_below(&w.rng, 8));
+        start(&w, SSH_SHARE_BESIDE_MEMBER);
+        run_ms(&w, START_MS + 10000 - w.now_ms);
+        w.sshd = SSH_ATTEMPT_WORKED;
+        while (!member->connected)
+            run(&w, 1);
+        assert_true(passes_ufw(&w));
+    }
+}
+
 static void a_connection_from_the_member_ends_the_pause(void **state)
 {
     struct world w;
@@ -323,6 +340,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_returns_within_12_s_of_a_late_sshd_and_is_never_blocked),
+        cmocka_unit_test(a_boot_with_sshd_10_s_late_leaves_room_for_the_administrator),
         cmocka_unit_test(a_connection_from_the_member_ends_the_pause),
         cmocka_unit_test(a_block_ends_although_all_programs_of_a_machine_keep_trying),
         cmocka_unit_test(refused_logins_of_a_machine_cause_no_ban),
