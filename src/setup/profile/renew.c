@@ -21,6 +21,7 @@
 
 #define DATE_TEXT_MAX 32
 #define DIAL_MS_MIN   300u
+#define RECENT_S      3600 /* the age up to which a certificate shows a recent enrolment */
 
 /* One conversation with the cluster. */
 struct visit {
@@ -30,7 +31,8 @@ struct visit {
     uint64_t deadline_ns;
     struct client *client; /* for `url` */
     struct slice url;
-    bool by_shortcut; /* `url` is from local_ports_shortcut */
+    bool by_shortcut;      /* `url` is from find_shortcut */
+    bool learner_suffices; /* the answer of a learner on this machine ends the search */
     struct client_status status;
     struct err trouble;   /* why the current endpoint has failed */
     struct slice offered; /* the value of the user's key; p is NULL if there is none */
@@ -219,20 +221,32 @@ static uint64_t ms_left(const struct visit *v)
 
 #define CAUSE_SHORT_MAX 250 /* leaves room for more advice within ERR_TEXT_MAX */
 
+static const char *find_shortcut(const struct visit *v)
+{
+    const struct profile *p = v->profile;
+    if (p->tests_route)
+        return NULL;
+    const char *url = local_ports_shortcut(p, v->arena);
+    const bool has_standby = p->routed && v->learner_suffices && *p->settings.standby_url;
+    return !url && has_standby ? p->settings.standby_url : url;
+}
+
 /* Ask the endpoints in turn, until one with a quorum has answered. */
 static enum rc ask_cluster(struct visit *v, struct err *err)
 {
     const struct profile_settings *s = &v->profile->settings;
     struct err first = {0};
     bool answered = false;
-    const char *shortcut =
-        v->profile->tests_route ? NULL : local_ports_shortcut(v->profile, v->arena);
+    const char *shortcut = find_shortcut(v);
     if (shortcut) {
         enum rc rc = try_endpoint(v, slice_str(shortcut), ms_left(v) / 3, err);
         v->by_shortcut = v->current;
         if (v->current || (rc != RC_OK && rc != RC_AGAIN))
             return rc;
         answered = rc == RC_OK;
+        if (answered && v->learner_suffices &&
+            client_status_is(&v->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
+            return RC_OK;
     }
     bool probes = v->profile->routed && s->endpoints_n > 1;
     size_t start =
@@ -444,6 +458,17 @@ static void describe(const struct profile *p, const struct pki_life *life,
     snprintf(out->text, sizeof(out->text), "%s", line.text);
 }
 
+/* Only a voter lists the members and accepts a rotation's confirmation. A new member is renewed for
+ * each change of the route while it is a learner, and that many logins to a voter would exceed the
+ * rate limit of its SSH port. The member list from the enrolment is still recent then. */
+static bool needs_voter(const struct profile *p, struct slice cert, const struct pki_life *life)
+{
+    struct pki_cert *new_ca = NULL;
+    const enum renewal_stage stage = renewal_find_stage(p->dir, cert, &new_ca);
+    pki_cert_free(new_ca);
+    return stage != STAGE_NO_ROTATION || time(NULL) - life->from_s > RECENT_S;
+}
+
 enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,
                  struct renew_result *out, struct err *err)
 {
@@ -455,8 +480,10 @@ enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t t
     enum rc rc = read_cert(p, &own, &life, err);
     if (rc == RC_OK)
         rc = check_dates(p, &life, err);
-    if (rc == RC_OK)
-        rc = ask_cluster(&v, err);
+    if (rc != RC_OK)
+        return rc;
+    v.learner_suffices = !needs_voter(p, buf_slice(&own), &life);
+    rc = ask_cluster(&v, err);
     if (rc != RC_OK)
         return rc;
     bool changed = refresh_endpoints(&v);

@@ -3,7 +3,9 @@
 import json
 
 from harness import WAIT_S, check, has, same, test, wait_for
-from ssh_site import MEMBERS, eventually, with_client
+from hosts import Site
+from invited import form
+from ssh_site import MEMBERS, eventually, token, with_client
 
 NOTES = "/home/root/.config/moat/ssh-refusals"
 CTL = "moat ctl --dial-timeout 20s --command-timeout 20s"
@@ -13,10 +15,10 @@ EXEMPTIONS = ("ufw prepend allow from $a to any port 22 proto tcp", "ignoreip = 
 GROUP = 4242  # the commands that are counted run with this group, unlike the services beside them
 
 
-def connections(site, host, line):
+def connections(site, host, line, members=MEMBERS):
     """Run a line, and return the number of SSH connections that it has opened to each member."""
     rules = "".join(f"meta skgid {GROUP} ip daddr {site.address(member)} tcp dport 22 "
-                    "tcp flags == syn counter\n" for member in MEMBERS)
+                    "tcp flags == syn counter\n" for member in members)
     site.sh(host, f"cat >counted <<'END'\nset -e\n{line}\nEND\nnft -f - <<END\ntable ip counted {{\n"
                   f"chain out {{\ntype filter hook output priority 0\n{rules}}}\n}}\nEND")
     site.sh(host, f"setpriv --regid {GROUP} --clear-groups sh counted")
@@ -76,6 +78,16 @@ def shortcuts(scratch):
 def leave(scratch):
     site = with_client(scratch, *MEMBERS)
     same(connections(site, "three", "moat leave --yes"), [1, 1, 0])
+
+
+@test("a new learner renews its client directory without an SSH connection", tier="ci")
+def learner(scratch):
+    site = Site(scratch, "one", "two", separate=True)
+    form(site, "one", options="--ssh")
+    site.sh("two", f"moat join {token(site, '--member --standby')}")
+    has(site.sh("two", "curl -k --cert .config/moat/cert.pem --key .config/moat/key.pem "
+                       "https://127.0.0.1:2379/metrics"), "etcd_server_is_learner 1")
+    same(connections(site, "two", repeated(6, "moat join --renew"), ("one",)), [0])
 
 
 @test("ten runs of doctor cause one refused login, and name the causes", tier="ci")
