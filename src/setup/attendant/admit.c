@@ -444,6 +444,18 @@ static bool has_receipt(struct visit *v)
            strcmp(receipt.request, id_of(v->s, slice_str(i->request_text))) == 0;
 }
 
+/* A delivery logs in to each member's sshd, whose rate limit the setup has mostly used. A token
+ * that was used is therefore left to the resident attendant's delivery, if the cluster accepts the
+ * lists. */
+static enum rc publish_revocation(struct turn *t, const struct invitation *i)
+{
+    struct err *err = t->err;
+    t->err = &(struct err){0};
+    const bool is_published = i->received && publish_all(t) == RC_OK;
+    t->err = err;
+    return is_published ? RC_OK : delivery_publish(t, NULL);
+}
+
 /* The user goes first, so that nothing can be written after the keys are deleted. */
 static enum rc close_mailbox(struct turn *t, struct invitation *i)
 {
@@ -455,7 +467,7 @@ static enum rc close_mailbox(struct turn *t, struct invitation *i)
     if (rc == RC_OK)
         rc = revoke_name(t, user);
     if (rc == RC_OK) /* whoever sees the invitation finished may rely on the revocation */
-        rc = delivery_publish(t, NULL);
+        rc = publish_revocation(t, i);
     if (rc == RC_OK)
         i->token = "";
     return rc;
