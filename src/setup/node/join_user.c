@@ -345,9 +345,9 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     setup_say("Its machine ID is %s.", id);
     if (*old_id && strcmp(old_id, id) != 0) {
         s->result.replaced = old_id;
-        setup_say("This command has replaced an earlier key, without revoking it. Unless a member "
-                  "or another client uses that key, an administrator should run: moat pki revoke "
-                  "--machine %s",
+        setup_say("This command has replaced an earlier key, without revoking it. If that key is "
+                  "not revoked yet, and no member or other client uses it, an administrator should "
+                  "run: moat pki revoke --machine %s",
                   old_id);
     }
     setup_say("Try it%s%s:  %smoat ctl member list", c->owner.name ? " as " : "",
