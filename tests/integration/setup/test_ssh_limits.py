@@ -30,10 +30,10 @@ def rejected(site, host, source):
 
 
 def cut_sessions(site, host, *sources):
-    """End the processes of sshd that serve these hosts."""
+    """End the processes of sshd that serve these hosts. The end of one can end the other."""
     for name in sources:
-        site.sh(host, f"kill $(ss -Htnp sport = :22 dst {site.address(name)} | "
-                      "grep -o 'pid=[0-9]*' | cut -d= -f2)")
+        found = site.sh(host, f"ss -Htnp sport = :22 dst {site.address(name)} | grep -o 'pid=[0-9]*'")
+        site.run(host, "kill " + " ".join(found.replace("pid=", "").split()))
 
 
 @test("a member and a local port that port 22 rejects make few attempts, and return by themselves", tier="ci")

@@ -274,8 +274,12 @@ def overwritten_keys(cluster):
         puts = [{"request_put": encoded(key=b"/_moat/crl/" + key, value=b"x")}
                 for key in (b"clients", b"members")]
         while not done.is_set():
-            link.request("POST", "/v3/kv/txn", json.dumps({"success": puts}))
-            link.getresponse().read()
+            try:
+                link.request("POST", "/v3/kv/txn", json.dumps({"success": puts}))
+                link.getresponse().read()
+            except (OSError, http.client.HTTPException):  # the end of a rotation locks this client out
+                link.close()
+                done.wait(0.1)
 
     writer = threading.Thread(target=overwrite, daemon=True)
     writer.start()
