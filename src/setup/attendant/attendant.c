@@ -91,8 +91,9 @@ enum rc attendant_report_progress(struct attendant *a, struct err *err)
     return rc;
 }
 
-/* `warning` is NULL if only a publication suffices. */
-static enum rc publish(struct attendant *a, struct err *warning, struct err *err)
+/* `warning` is NULL if only a publication suffices. With `awaits`, wait until the members use the
+ * revocation lists. */
+static enum rc publish(struct attendant *a, bool awaits, struct err *warning, struct err *err)
 {
     struct turn t;
     enum rc rc = turn_begin(&t, a, err);
@@ -100,7 +101,7 @@ static enum rc publish(struct attendant *a, struct err *warning, struct err *err
         rc = turn_connect(&t);
     if (rc == RC_OK)
         rc = warning ? delivery_publish(&t, warning) : publish_all(&t);
-    if (rc == RC_OK && (!warning || a->delivery.reached < a->delivery.members))
+    if (rc == RC_OK && awaits && (!warning || a->delivery.reached < a->delivery.members))
         rc = crl_numbers_await(&t);
     if (rc == RC_OK && a->unsealed)
         rc = err_set(err, RC_NOT_FOUND,
@@ -111,12 +112,12 @@ static enum rc publish(struct attendant *a, struct err *warning, struct err *err
 
 enum rc attendant_publish(struct attendant *a, struct err *err)
 {
-    return publish(a, NULL, err);
+    return publish(a, true, NULL, err);
 }
 
 enum rc attendant_publish_revocation(struct attendant *a, struct err *warning, struct err *err)
 {
-    return publish(a, warning, err);
+    return publish(a, true, warning, err);
 }
 
 /* The members are listed again under the lock, because another attendant may have changed them. */
@@ -258,8 +259,10 @@ enum rc attendant_run(struct attendant *a, struct texts ids, uint64_t deadline_n
         if (receipts_ns == BLOCKING_FOREVER && all_are_used(a, ids))
             receipts_ns = blocking_deadline(RECEIPT_MS);
         rc = blocking_now_ns() >= receipts_ns ? RC_OK : attendant_outcome(a, ids, err);
-        if (rc == RC_OK) /* another attendant may have promoted a member since it was counted */
-            (void)!attendant_publish(a, NULL);
+        /* Another attendant may have promoted a member since it was counted. Over SSH, waiting for
+         * the members would cost a login at each, and the setup has used most of their limit. */
+        if (rc == RC_OK)
+            (void)!publish(a, !a->has_route, NULL, NULL);
         if (rc != RC_AGAIN)
             return rc;
         uint64_t next_ns = blocking_deadline(pause_ms(a));
