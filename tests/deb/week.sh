@@ -93,6 +93,8 @@ run_step()
     for host in $members; do soon serves "$host"; done
     soon client_writes
     administrator_logs_in
+    # The setup alone must leave room for the administrator.
+    [ "$action" != follow_readme ] || not grep 'had to wait' "$work/figures"
     nobody_was_banned
 }
 
