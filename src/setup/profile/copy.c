@@ -167,6 +167,12 @@ enum rc profile_copy_accept(const char *dir, const struct profile_files *own,
     return rc;
 }
 
+bool profile_is_copy(const char *dir)
+{
+    AUTO(buf_fini) struct buf stored = {0};
+    return read_file(dir, STORED_CERT_FILE, NULL, &stored);
+}
+
 enum rc profile_copy_await(const char *dir, struct slice cert, struct err *err)
 {
     for (int i = 0; i < AWAIT_POLLS; i++) {

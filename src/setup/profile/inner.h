@@ -71,7 +71,9 @@ void endpoints_rotate(struct url_list *list, struct slice url);
 /* Return the time that a renewal of p may take. An SSH login needs many round trips. */
 uint64_t renew_timeout_ms(const struct profile *p);
 
-/* If dir is a worker's copy (copy.h), wait until the original has this certificate too. */
+/* Report whether dir is a worker's copy (copy.h). */
+bool profile_is_copy(const char *dir);
+/* If dir is a worker's copy, wait until the original has this certificate too. */
 MUST_USE enum rc profile_copy_await(const char *dir, struct slice cert, struct err *err);
 
 /* Set p->ssh and p->routed from the settings and the directory's files. */

@@ -21,7 +21,7 @@
 
 #define DATE_TEXT_MAX 32
 #define DIAL_MS_MIN   300u
-#define RECENT_S      3600 /* the age up to which a certificate shows a recent enrolment */
+#define RECENT_S      3600 /* a younger certificate came with a recent member list */
 
 /* One conversation with the cluster. */
 struct visit {
@@ -244,7 +244,7 @@ static enum rc ask_cluster(struct visit *v, struct err *err)
         if (v->current || (rc != RC_OK && rc != RC_AGAIN))
             return rc;
         answered = rc == RC_OK;
-        if (answered && v->learner_suffices &&
+        if (answered && v->learner_suffices && !v->denied &&
             client_status_is(&v->status, ETCD_NOT_SUPPORTED_FOR_LEARNER))
             return RC_OK;
     }
@@ -458,15 +458,16 @@ static void describe(const struct profile *p, const struct pki_life *life,
     snprintf(out->text, sizeof(out->text), "%s", line.text);
 }
 
-/* Only a voter lists the members and accepts a rotation's confirmation. A new member is renewed for
- * each change of the route while it is a learner, and that many logins to a voter would exceed the
- * rate limit of its SSH port. The member list from the enrolment is still recent then. */
+/* Only a voter lists the members and accepts a rotation's confirmation. However, root's service
+ * renews for each change of the route while a new member is a learner, and that many logins would
+ * exceed the rate limit of the voter's SSH port. The stored member list is still recent then. */
 static bool needs_voter(const struct profile *p, struct slice cert, const struct pki_life *life)
 {
     struct pki_cert *new_ca = NULL;
     const enum renewal_stage stage = renewal_find_stage(p->dir, cert, &new_ca);
     pki_cert_free(new_ca);
-    return stage != STAGE_NO_ROTATION || time(NULL) - life->from_s > RECENT_S;
+    return !profile_is_copy(p->dir) || stage != STAGE_NO_ROTATION ||
+           time(NULL) - life->from_s > RECENT_S;
 }
 
 enum rc renew_on(const struct profile *p, struct blocking_loop *loop, uint64_t timeout_ms,

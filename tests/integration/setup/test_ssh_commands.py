@@ -80,14 +80,16 @@ def leave(scratch):
     same(connections(site, "three", "moat leave --yes"), [1, 1, 0])
 
 
-@test("a new learner renews its client directory without an SSH connection", tier="ci")
+@test("root's service on a new learner renews without an SSH connection, and a command asks a voter", tier="ci")
 def learner(scratch):
     site = Site(scratch, "one", "two", separate=True)
     form(site, "one", options="--ssh")
     site.sh("two", f"moat join {token(site, '--member --standby')}")
     has(site.sh("two", "curl -k --cert .config/moat/cert.pem --key .config/moat/key.pem "
                        "https://127.0.0.1:2379/metrics"), "etcd_server_is_learner 1")
-    same(connections(site, "two", repeated(6, "moat join --renew"), ("one",)), [0])
+    site.sh("two", f"groupadd -g {GROUP} moat-client && useradd -rg moat-client moat-client")
+    same(connections(site, "two", repeated(6, "moat join --renew --unprivileged"), ("one",)), [0])
+    check(connections(site, "two", "moat join --renew", ("one",))[0] > 0, "no voter was asked")
 
 
 @test("ten runs of doctor cause one refused login, and name the causes", tier="ci")
