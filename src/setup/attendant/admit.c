@@ -444,14 +444,14 @@ static bool has_receipt(struct visit *v)
            strcmp(receipt.request, id_of(v->s, slice_str(i->request_text))) == 0;
 }
 
-/* A delivery logs in to each member's sshd, whose rate limit the setup has mostly used. A token
- * that was used is therefore left to the resident attendant's delivery, if the cluster accepts the
- * lists. */
+/* Over SSH, a delivery logs in to each member, and the setup has used most of their rate limit.
+ * A token that was used is therefore only published, if the cluster accepts the lists. A resident
+ * attendant delivers them at the end of its turn. */
 static enum rc publish_revocation(struct turn *t, const struct invitation *i)
 {
     struct err *err = t->err;
     t->err = &(struct err){0};
-    const bool is_published = i->received && publish_all(t) == RC_OK;
+    const bool is_published = i->received && t->a->has_route && publish_all(t) == RC_OK;
     t->err = err;
     return is_published ? RC_OK : delivery_publish(t, NULL);
 }
@@ -466,7 +466,7 @@ static enum rc close_mailbox(struct turn *t, struct invitation *i)
                            "delete an invitation's mailbox", t->err);
     if (rc == RC_OK)
         rc = revoke_name(t, user);
-    if (rc == RC_OK) /* whoever sees the invitation finished may rely on the revocation */
+    if (rc == RC_OK) /* the invitation is finished only after its revocation is published */
         rc = publish_revocation(t, i);
     if (rc == RC_OK)
         i->token = "";
