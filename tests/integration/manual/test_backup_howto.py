@@ -41,11 +41,13 @@ def recover_without_moat(site, bucket):
     site.shell.sh("cd && moat etcdutl snapshot status recovered.db && grep -q /app/config recovered.db")
 
 
-def restore_lost_data(site, bucket):
-    """The old machines are used again, and the writer keeps running."""
+def restore_lost_data(site, bucket, over_ssh):
+    """The old machines are used again. The writer keeps running, unless sshd has refused it."""
     await_backup(site.shell)
     site.on(MEMBERS, "kill -KILL $(cat /run/host/moat.pid) && rm -r /var/lib/moat/moat")
     restore(site, bucket)
+    if over_ssh:
+        follow(site.shell, blocks("docs/howto/members-over-ssh.md", "End a client's pause"), {})
     same((value(site, "/app/config"), value(site, "/app/newer")), ("v1", "yes"))
     site.shell.sh("moat ctl put /app/config v2")
     check(await_backup(site.shell) > 10**9, "the revision was not raised")
@@ -97,7 +99,7 @@ def page(scratch):
     site.shell.fails("runuser -u moat-backup -- cat /etc/moat/restore.key")
     undo(site)
     change_endpoints(site)
-    restore_lost_data(site, bucket)
+    restore_lost_data(site, bucket, scratch.over_ssh)
     restore_lost_machines(site, bucket)
     recover_without_moat(site, bucket)
 
