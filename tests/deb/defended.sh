@@ -62,8 +62,13 @@ defend_machines()
         cp "$work/id_ed25519.pub" "$work/$host/root/.ssh/authorized_keys"
         on "$host" sh -ec 'ufw limit ssh; ufw --force enable'
     done
-    for address in $stranger $prober; do on app ip address add "$address/24" dev eth0; done
     says OpenSSH_10.0 on etcd-1 sshd -V
+}
+
+# add_address ADDRESS - the machine app has it until its next boot.
+add_address()
+{
+    on app ip address replace "$1/24" dev eth0
 }
 
 cut_power()

@@ -200,6 +200,7 @@ enrol_client()
 # The other steps prove nothing unless the defences work. Each defence gets a member of its own.
 step_defences()
 {
+    add_address $stranger
     for _ in 1 2 3 4 5; do ssh_to etcd-1 app -b $stranger; done
     says "Connection refused" ssh_to etcd-1 app -b $stranger
     soon stranger_is_penalized
@@ -437,6 +438,7 @@ print(next(f["fix"] for f in json.load(sys.stdin)["findings"] if f["id"].startsw
 
 step_revoked()
 {
+    add_address $prober
     for host in $members; do
         on app tar -ch -C /root/.config/moat . | on "$host" sh -ec 'mkdir /root/app; tar -x -C /root/app'
         ask "$host" /version /root/app
