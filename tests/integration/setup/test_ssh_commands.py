@@ -80,7 +80,7 @@ def leave(scratch):
     same(connections(site, "three", "moat leave --yes"), [1, 1, 0])
 
 
-@test("root's service on a new learner renews without an SSH connection, and a command asks a voter", tier="ci")
+@test("root's service on a new learner renews without SSH, and a command asks a voter", tier="ci")
 def learner(scratch):
     site = Site(scratch, "one", "two", separate=True)
     form(site, "one", options="--ssh")
