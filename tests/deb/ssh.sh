@@ -130,14 +130,9 @@ read_from()
         --cert "$3/cert.pem" --key "$3/key.pem" --command-timeout 3s get /app/step
 }
 
-tls_refuses()
+is_revoked()
 {
-    soon says "remote error: tls" read_from "$@"
-}
-
-peer_port_refuses()
-{
-    soon says "tls: revoked certificate" read_from "$1" "$2" /etc/moat/pki 2380
+    soon says "refuses the login: revoked certificate" read_from "$@"
 }
 
 sshd_refuses()
@@ -292,8 +287,8 @@ replace_first()
     switch_on etcd-1
     for member in etcd-2 etcd-3 etcd-4; do
         read_from $member etcd-3 /etc/moat/client
-        tls_refuses $member etcd-1 /etc/moat/client
-        peer_port_refuses $member etcd-1
+        is_revoked $member etcd-1 /etc/moat/client
+        is_revoked $member etcd-1 /etc/moat/pki 2380
     done
     not on etcd-1 moat invite --no-wait --user late
     not on etcd-1 moat ctl put former member
@@ -353,16 +348,13 @@ restore_cluster()
     no_findings new-1 new-2 new-3 ann@app
 }
 
-# Only the first machine was removed before the rotation.
 refuse_removed()
 {
     switch_on etcd-1 etcd-2 etcd-3 etcd-4
     for member in new-1 new-2 new-3; do
-        sshd_refuses $member etcd-1 /etc/moat/client
-        sshd_refuses $member etcd-1 /etc/moat/pki 2380
-        for host in etcd-2 etcd-3 etcd-4; do
-            tls_refuses $member $host /etc/moat/client
-            peer_port_refuses $member $host
+        for host in etcd-1 etcd-2 etcd-3 etcd-4; do
+            is_revoked $member $host /etc/moat/client
+            is_revoked $member $host /etc/moat/pki 2380
         done
     done
     healthy new-1 3
@@ -373,7 +365,7 @@ leave_cluster()
     on new-3 cp -a /etc/moat/client /root/former
     login new-3 "$(block replace-a-member "Remove a member" 1)"
     sshd_is_stock new-3
-    tls_refuses new-1 new-3 /root/former
+    is_revoked new-1 new-3 /root/former
     soon healthy new-1 2
     for host in etcd-1 etcd-2 etcd-3 etcd-4; do
         login $host "$(block backup-and-restore Restore 1)"
