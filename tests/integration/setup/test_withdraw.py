@@ -283,11 +283,15 @@ def overwritten_keys(cluster):
 
     writer = threading.Thread(target=overwrite, daemon=True)
     writer.start()
-    try:
-        yield
-    finally:
+
+    def stop():
         done.set()
         writer.join()
+
+    try:
+        yield stop
+    finally:
+        stop()
 
 
 # A command's exit status, what it must print, and when the members refuse the credential.
@@ -297,13 +301,16 @@ LATER = Result(0, (), "after the obstacle")
 PARTLY = Result(1, ("in effect on only", "10.77.0.3:2399 does not answer", "Copy crl.pem"), "at once")
 NOT_RECORDED = Result(1, ("Free some space on the CA's disk",), None)
 NOT_WRITTEN = Result(1, ("the rotation cannot continue", "database space exceeded", "pki revoke NAME"), None)
+# The command can lose its race with the client. It then says so, and works once the client has stopped.
+RACES = Result(0, (), "at once")
+LOST_RACE = ("the rotation cannot continue", "keeps changing the keys below /_moat/: stop that client")
 WAITS = Result(0, ("It waits, because the member c",), None)
 
 # For each obstacle, the ways whose result is not WORKS.
 TABLE = {
     "the quota is full": (full_quota, {"rotate": NOT_WRITTEN}),
     "the CA's user is over its limits": (limits, {"rotate": NOT_WRITTEN}),
-    "a client overwrites the keys below /_moat/": (overwritten_keys, {}),
+    "a client overwrites the keys below /_moat/": (overwritten_keys, {"rotate": RACES}),
     "a member's disk is full": (full_member_disk, {"rotate": WAITS}),
     "a member is absent": (absent_member, {"rotate": WAITS}),
     "a member is absent and the quota is full": (
@@ -322,11 +329,15 @@ def run_row(scratch, obstacle, exceptions):
         cluster.await_tls(way.credentials, "accepted")
     expiring = Newcomer(cluster, cluster.invite("--user never --read /a --valid 5s"))
     later = []
-    with obstacle(cluster):
+    with obstacle(cluster) as stop_client:
         cluster.await_refusal([(credential(f"{expiring.id}.pem"), 0)])
         for name, way in ways.items():
             wanted = exceptions.get(name, WORKS)
             status, out, err = cluster.lab.run(way.command, "ann")
+            if wanted is RACES and status != 0:
+                has(err, *LOST_RACE)
+                stop_client()
+                status, out, err = cluster.lab.run(way.command, "ann")
             same(status, wanted.status, f"{way.command}:\n{out}{err}")
             has(out + err, *wanted.words)
             if wanted.when == "at once":
