@@ -196,9 +196,16 @@ static void check_subject(struct ca_feed *f)
     worker_submit(env->workers, QUEUE_FILES, &f->job);
 }
 
+/* A new intermediate CA for this member is installed only after the revocation lists that were
+ * published before it. */
+static bool issuer_awaits_lists(const struct ca_feed *f)
+{
+    const int64_t revision = revocations_read(f->revocations, f->keys[CA_FEED_ISSUER].name, NULL);
+    return !revocations_are_current(f->revocations, revision);
+}
+
 /* Look for new values of the keys that the CA publishes. Check them in round-robin order, so that a
- * key that keeps changing does not delay the others. A new intermediate CA for this member is
- * installed only after the revocation lists that arrived with it. */
+ * key that keeps changing does not delay the others. */
 static void on_check(struct timer *t)
 {
     struct ca_feed *f = CONTAINER_OF(t, struct ca_feed, check);
@@ -207,7 +214,7 @@ static void on_check(struct timer *t)
         f->attendance = CA_ATTENDANCE_EXPECTED;
     for (size_t i = 0; i < CA_FEED_SUBJECTS && f->revocations->kv && !f->busy; i++) {
         f->subject = (f->subject + 1) % CA_FEED_SUBJECTS;
-        bool waits = f->subject == CA_FEED_ISSUER && !revocations_are_current(f->revocations);
+        bool waits = f->subject == CA_FEED_ISSUER && issuer_awaits_lists(f);
         if (!waits)
             check_subject(f);
         again = again || waits || f->keys[f->subject].retry_ns != 0;

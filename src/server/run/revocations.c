@@ -420,10 +420,10 @@ void revocations_rescan(struct revocations *r)
     }
 }
 
-bool revocations_are_current(struct revocations *r)
+bool revocations_are_current(struct revocations *r, int64_t revision)
 {
     struct revocation_feed *f = &r->feeds[REVOCATIONS_PEERS];
-    if (!f->busy)
+    if (!f->busy && f->seen < revision)
         check_feed(f);
     return !f->busy;
 }

@@ -88,8 +88,10 @@ enum offer_progress revocations_offer(struct revocation_feed *f, struct slice pe
 
 /* Reload the TLS files that have changed, and verify the lists of unknown CAs again. */
 void revocations_rescan(struct revocations *r);
-/* Return false while a published list for peers awaits verification. Needs the key space. */
-bool revocations_are_current(struct revocations *r);
+/* Return true if the lists for peers that were published up to `revision` are in use, and no job is
+ * about to replace them. Later values do not count, because a client can keep changing the key.
+ * Needs the key space. */
+bool revocations_are_current(struct revocations *r, int64_t revision);
 /* Return the revision of a key's value, or 0 if there is none. `pair` may be NULL, and is valid
  * until the next call. */
 int64_t revocations_read(const struct revocations *r, const char *key, struct pb_key_value *pair);

@@ -264,7 +264,7 @@ def absent_member_and_full_quota(cluster):
 
 
 @contextlib.contextmanager
-def overwritten_keys(cluster):
+def overwritten_keys(cluster, connections=1):
     for key in "crl/clientsx", "cert/nobody", "authority/trustx", "authority/record/99", "request/x":
         same(put(cluster.a, cluster.root, "/_moat/" + key, MEGABYTE)[0], 200, key)
     done = threading.Event()
@@ -281,17 +281,15 @@ def overwritten_keys(cluster):
                 link.close()
                 done.wait(0.1)
 
-    writer = threading.Thread(target=overwrite, daemon=True)
-    writer.start()
-
-    def stop():
-        done.set()
-        writer.join()
-
+    writers = [threading.Thread(target=overwrite, daemon=True) for _ in range(connections)]
+    for writer in writers:
+        writer.start()
     try:
-        yield stop
+        yield
     finally:
-        stop()
+        done.set()
+        for writer in writers:
+            writer.join()
 
 
 # A command's exit status, what it must print, and when the members refuse the credential.
@@ -301,16 +299,13 @@ LATER = Result(0, (), "after the obstacle")
 PARTLY = Result(1, ("in effect on only", "10.77.0.3:2399 does not answer", "Copy crl.pem"), "at once")
 NOT_RECORDED = Result(1, ("Free some space on the CA's disk",), None)
 NOT_WRITTEN = Result(1, ("the rotation cannot continue", "database space exceeded", "pki revoke NAME"), None)
-# The command can lose its race with the client. It then says so, and works once the client has stopped.
-RACES = Result(0, (), "at once")
-LOST_RACE = ("the rotation cannot continue", "keeps changing the keys below /_moat/: stop that client")
 WAITS = Result(0, ("It waits, because the member c",), None)
 
 # For each obstacle, the ways whose result is not WORKS.
 TABLE = {
     "the quota is full": (full_quota, {"rotate": NOT_WRITTEN}),
     "the CA's user is over its limits": (limits, {"rotate": NOT_WRITTEN}),
-    "a client overwrites the keys below /_moat/": (overwritten_keys, {"rotate": RACES}),
+    "a client overwrites the keys below /_moat/": (overwritten_keys, {}),
     "a member's disk is full": (full_member_disk, {"rotate": WAITS}),
     "a member is absent": (absent_member, {"rotate": WAITS}),
     "a member is absent and the quota is full": (
@@ -329,15 +324,11 @@ def run_row(scratch, obstacle, exceptions):
         cluster.await_tls(way.credentials, "accepted")
     expiring = Newcomer(cluster, cluster.invite("--user never --read /a --valid 5s"))
     later = []
-    with obstacle(cluster) as stop_client:
+    with obstacle(cluster):
         cluster.await_refusal([(credential(f"{expiring.id}.pem"), 0)])
         for name, way in ways.items():
             wanted = exceptions.get(name, WORKS)
             status, out, err = cluster.lab.run(way.command, "ann")
-            if wanted is RACES and status != 0:
-                has(err, *LOST_RACE)
-                stop_client()
-                status, out, err = cluster.lab.run(way.command, "ann")
             same(status, wanted.status, f"{way.command}:\n{out}{err}")
             has(out + err, *wanted.words)
             if wanted.when == "at once":
@@ -351,6 +342,16 @@ def run_row(scratch, obstacle, exceptions):
 for situation, row in TABLE.items():
     test(f"every withdrawal of access takes effect or says what to do when {situation}", tier="ci")(
         lambda scratch, row=row: run_row(scratch, *row))
+
+
+@test("a rotation finishes although the revocation lists in the keys change with every batch of writes",
+      tier="soak")
+def rotation_against_flood(scratch):
+    cluster = Cluster(scratch).build()
+    way = rotate(cluster)
+    with overwritten_keys(cluster, connections=24):
+        has(cluster.sh(way.command), "The rotation has finished")
+        cluster.await_refusal(way.credentials)
 
 
 @test("a member that returns with a full disk gets a revocation that was published in its absence", tier="ci")
