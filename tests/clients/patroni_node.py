@@ -117,8 +117,11 @@ class Node:
             return file.read()[-3000:]
 
     def state(self):
-        """What Patroni's REST interface says, or None."""
-        status, out, _ = run(["curl", "-s", f"http://127.0.0.1:{self.rest}/patroni"])
+        """What Patroni's REST interface says, or None.
+
+        This request depends only on Patroni and its PostgreSQL, not on the server under test. If it
+        hangs, wait_for_role asks again, and shows Patroni's log in the end."""
+        status, out, _ = run(["curl", "-s", "--max-time", "20", f"http://127.0.0.1:{self.rest}/patroni"])
         return json.loads(out) if status == 0 else None
 
     def is_running_as(self, *roles):
