@@ -197,11 +197,12 @@ static void check_subject(struct ca_feed *f)
 }
 
 /* A new intermediate CA for this member is installed only after the revocation lists that were
- * published before it. */
+ * published before it, or before its certificate for client URLs. */
 static bool issuer_awaits_lists(const struct ca_feed *f)
 {
-    const int64_t revision = revocations_read(f->revocations, f->keys[CA_FEED_ISSUER].name, NULL);
-    return !revocations_are_current(f->revocations, revision);
+    const int64_t issuer = revocations_read(f->revocations, f->keys[CA_FEED_ISSUER].name, NULL);
+    const int64_t certs = revocations_read(f->revocations, MAILBOX_SERVER_CERTS, NULL);
+    return !revocations_are_current(f->revocations, issuer > certs ? issuer : certs);
 }
 
 /* Look for new values of the keys that the CA publishes. Check them in round-robin order, so that a

@@ -223,6 +223,7 @@ static void check_feed(struct revocation_feed *f)
     }
     struct kv *kv = f->owner->kv;
     uint64_t history = count_revisions(f);
+    f->verified = f->seen;
     unsigned steps = history == f->history ? 1 : REVOCATIONS_STEPS_MAX;
     size_t bytes = 0;
     for (int64_t at = kv_revision(kv); at > f->seen && steps > 0; steps--, at--) {
@@ -263,6 +264,12 @@ static void on_check(struct timer *t)
     check_server_certs(r, r->feeds[REVOCATIONS_CLIENTS].config);
 }
 
+static void merge_again(struct revocation_feed *f)
+{
+    f->verified = 0;
+    submit(f, merge, on_merged);
+}
+
 static void on_retry(struct timer *t)
 {
     struct revocation_feed *f = CONTAINER_OF(t, struct revocation_feed, retry);
@@ -275,7 +282,7 @@ static void on_retry(struct timer *t)
     else if (f->busy || !kv)
         schedule_retry(f);
     else if (f->untrusted && find_put(kv, f->key, 0, &put) == RC_OK && copy_value(f, put) > 0)
-        submit(f, merge, on_merged);
+        merge_again(f);
     else
         f->values_n = 0;
 }
@@ -425,7 +432,9 @@ bool revocations_are_current(struct revocations *r, int64_t revision)
     struct revocation_feed *f = &r->feeds[REVOCATIONS_PEERS];
     if (!f->busy && f->seen < revision)
         check_feed(f);
-    return !f->busy;
+    if (f->offer_state == OFFER_WAITING || f->offer_state == OFFER_MERGING)
+        return false;
+    return (f->busy ? f->verified : f->seen) >= revision;
 }
 
 int64_t revocations_read(const struct revocations *r, const char *key, struct pb_key_value *pair)

@@ -36,6 +36,7 @@ struct revocation_feed {
     char *copy;
     struct published *set;
     int64_t seen;     /* the key's values up to this revision have been read */
+    int64_t verified; /* while busy: the values up to this revision are not part of the job */
     uint64_t history; /* the number of the key's revisions at that time */
     bool unsaved;     /* `file` is older than `set` */
     bool save_failed; /* the failure has been logged */
@@ -88,9 +89,9 @@ enum offer_progress revocations_offer(struct revocation_feed *f, struct slice pe
 
 /* Reload the TLS files that have changed, and verify the lists of unknown CAs again. */
 void revocations_rescan(struct revocations *r);
-/* Return true if the lists for peers that were published up to `revision` are in use, and no job is
- * about to replace them. Later values do not count, because a client can keep changing the key.
- * Needs the key space. */
+/* Return false while a list for peers awaits verification that was offered directly, or published
+ * up to `revision`. Later values do not count, because a client can keep changing the key. Needs
+ * the key space. */
 bool revocations_are_current(struct revocations *r, int64_t revision);
 /* Return the revision of a key's value, or 0 if there is none. `pair` may be NULL, and is valid
  * until the next call. */

@@ -1,5 +1,6 @@
 #include "setup/attendant/rotation.h"
 
+#include "core/base/mem.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/revoke.h"
 #include "pki/ca/rotate.h"
@@ -119,6 +120,20 @@ static enum rc explain_stalled(const struct attendant *a, enum rc rc, const stru
                    why->text);
 }
 
+/* A client that has kept its access may still be overwriting the published revocation lists. */
+static enum rc publish_result(struct attendant *a, struct err *err)
+{
+    struct err warning = {0};
+    enum rc rc = attendant_publish(a, err);
+    if (rc == RC_LOCKED)
+        rc = attendant_publish_revocation(a, &warning, err);
+    if (rc == RC_OK && warning.rc != RC_OK) {
+        AUTO(mem_free_at) char *text = mem_printf("Warning: %s", warning.text);
+        a->opt.report(a->opt.arg, &(struct attendant_event){ATTENDANT_PROGRESS, "", text});
+    }
+    return rc;
+}
+
 static enum rc drive(struct attendant *a, struct err *err)
 {
     static const char *const news[] = {
@@ -133,7 +148,7 @@ static enum rc drive(struct attendant *a, struct err *err)
         struct err why = {0};
         enum rc rc = rotation_file_read(a->opt.dir, &arena, &f, err);
         if (rc != RC_OK || f.phase <= ROTATION_PREPARE)
-            return rc == RC_OK ? attendant_publish(a, err) : rc;
+            return rc == RC_OK ? publish_result(a, err) : rc;
         if (f.phase != before.phase)
             a->opt.report(a->opt.arg,
                           &(struct attendant_event){ATTENDANT_PROGRESS, "", news[f.phase]});

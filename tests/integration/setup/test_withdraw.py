@@ -270,18 +270,23 @@ def overwritten_keys(cluster, connections=1):
     done = threading.Event()
 
     def overwrite():
-        link = http.client.HTTPSConnection(*cluster.a.address, context=cluster.root, timeout=WAIT_S)
+        link = http.client.HTTPSConnection(*cluster.a.address, context=client("a/client"), timeout=WAIT_S)
         puts = [{"request_put": encoded(key=b"/_moat/crl/" + key, value=b"x")}
                 for key in (b"clients", b"members")]
-        while not done.is_set():
-            try:
+        with contextlib.closing(link):
+            while not done.is_set():
                 link.request("POST", "/v3/kv/txn", json.dumps({"success": puts}))
                 link.getresponse().read()
-            except (OSError, http.client.HTTPException):  # the end of a rotation locks this client out
-                link.close()
+
+    def keep_overwriting():
+        """After a rotation has closed the connection, continue with the renewed certificate."""
+        while not done.is_set():
+            try:
+                overwrite()
+            except (OSError, http.client.HTTPException):
                 done.wait(0.1)
 
-    writers = [threading.Thread(target=overwrite, daemon=True) for _ in range(connections)]
+    writers = [threading.Thread(target=keep_overwriting, daemon=True) for _ in range(connections)]
     for writer in writers:
         writer.start()
     try:
