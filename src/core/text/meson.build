@@ -11,6 +11,7 @@ lib = static_library(folder.underscorify(), files(
   'json_lex.c',
   'json_write.c',
   'no_proxy.c',
+  'outbound.c',
   'percent.c',
   'shell_quote.c',
   'time_span.c',

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/os/nss.h"
+#include "core/text/outbound.h"
 #include "net/io/conn_private.h"
 #include "net/io/tunneled.h"
 
@@ -40,8 +41,9 @@ struct io_dial {
     struct timer soon; /* starts the next attempt, or reports failure if no target is left */
     struct timer deadline;
     unsigned knocks;
-    int errnum;     /* errno of the last failed attempt */
-    int name_error; /* error code of getaddrinfo */
+    int errnum;       /* errno of the last failed attempt */
+    int name_error;   /* error code of getaddrinfo */
+    bool lacks_route; /* the host is an outbound member, and the loop has no route to it */
 };
 
 /* ---- Cancellation and failure ---- */
@@ -101,7 +103,10 @@ static void on_deadline(struct timer *t)
 static void nobody_answers(struct io_dial *d)
 {
     char why[128];
-    if (d->name_error == EAI_SERVICE) {
+    if (d->lacks_route) {
+        fail(d, RC_NOT_FOUND,
+             "this outbound member accepts no connections; use a reachable member's URL");
+    } else if (d->name_error == EAI_SERVICE) {
         fail(d, RC_NOT_FOUND, "Invalid port");
     } else if (d->name_error) {
         snprintf(why, sizeof(why), "%s%s", gai_strerror(d->name_error), nss_host_hint());
@@ -304,7 +309,7 @@ static void resolve_targets(struct io_dial *d)
         .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     struct addrinfo *all = NULL;
     bool here = !*d->opt.host || (d->opt.pin_localhost && io_host_is_localhost(d->opt.host));
-    const char *host = here ? NULL : d->opt.host;
+    const char *host = d->opt.address ? d->opt.address : here ? NULL : d->opt.host;
     resolve_fn *resolve = d->opt.resolve ? d->opt.resolve : getaddrinfo;
     if (strtoul(d->opt.port, NULL, 10) > UINT16_MAX) /* glibc would wrap it modulo 65536 */
         on_found(d, EAI_SERVICE, NULL);
@@ -367,14 +372,35 @@ static bool needs_route(const struct io_route *r, const struct io_dial_options *
     return r && !opt->direct && !(r->skips && !opt->path && r->skips(opt->host));
 }
 
-static void take_route(struct io_dial *d)
+static void take_route(struct io_dial *d, struct io_route *route)
 {
     struct io_dial_options opt = d->opt;
     opt.arg = d;
     opt.on_connect = on_routed;
     opt.on_fail = on_unrouted;
-    d->route = *d->loop->route;
-    d->routed = d->loop->route->dial(d->loop->route, &opt);
+    d->route = *route;
+    d->routed = route->dial(route, &opt);
+}
+
+static bool is_for_outbound_member(const struct io_dial_options *opt)
+{
+    return !opt->path && !opt->address && outbound_is_host(slice_str(opt->host));
+}
+
+static void take_outbound_route(struct io_dial *d)
+{
+    d->lacks_route = !d->loop->outbound_route;
+    if (d->lacks_route)
+        try_next(d);
+    else
+        take_route(d, d->loop->outbound_route);
+}
+
+void io_dial_set_outbound_route(struct io_loop *loop, struct io_route *route)
+{
+    if (loop->outbound_route)
+        loop->outbound_route->free(loop->outbound_route);
+    loop->outbound_route = route;
 }
 
 bool io_loop_is_tunneled(const struct io_loop *loop)
@@ -407,8 +433,10 @@ struct io_dial *io_dial(struct io_loop *loop, const struct io_dial_options *opt)
     list_add_tail(&loop->dials, &d->in_loop);
     if (opt->timeout_ms)
         env_after(&loop->env, &d->deadline, (uint64_t)opt->timeout_ms * NS_PER_MS);
-    if (needs_route(loop->route, opt))
-        take_route(d);
+    if (is_for_outbound_member(opt))
+        take_outbound_route(d);
+    else if (needs_route(loop->route, opt))
+        take_route(d, loop->route);
     else if (opt->path)
         take_path(d);
     else if (opt->from && !take_from(d))

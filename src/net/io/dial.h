@@ -21,10 +21,13 @@
 
 struct io_dial;
 
-struct io_dial_options {       /* io_dial copies these options */
-    const char *path;          /* a Unix socket, or NULL to use host and port */
-    const char *host;          /* a name or an IP address; "" means the local machine */
-    const char *port;          /* a number or a service name */
+struct io_dial_options { /* io_dial copies these options */
+    const char *path;    /* a Unix socket, or NULL to use host and port */
+    const char *host;    /* a name or an IP address; "" means the local machine */
+    const char *port;    /* a number or a service name */
+    /* If not NULL, connect to this IP address, and do not look up `host`. An SSH route still
+     * verifies the host key that it has for `host`. */
+    const char *address;
     uint32_t timeout_ms;       /* for the lookup and all attempts together; 0 means none */
     uint32_t stall_ms;         /* write timeout of the connection; 0 means 60 s */
     resolve_fn *resolve;       /* NULL means getaddrinfo */
@@ -74,6 +77,11 @@ struct io_route {
 /* Make all later outgoing connections of this event loop use the given transport. May be called
  * once per loop, unless the earlier route is replaceable. */
 void io_dial_set_route(struct io_loop *loop, struct io_route *route);
+/* Set the transport for dials to the names of outbound members (core/text/outbound.h), unless they
+ * have an `address`. Without one, such a dial fails at once. The earlier route is freed, so its
+ * attempts must have ended or must continue without it. `route` may be NULL. Only `dial`, `cancel`,
+ * `free` and `delay` are used. */
+void io_dial_set_outbound_route(struct io_loop *loop, struct io_route *route);
 
 /* Report that a program on this host has connected to this one, and whether that program has
  * restarted. A route that pauses between its attempts at the host may then end the pause. */

@@ -242,6 +242,7 @@ void io_loop_free(struct io_loop *loop)
     must(loop->listen_count == 0);
     io_loop_close_conns(loop);
     children_close(loop);
+    io_dial_set_outbound_route(loop, NULL);
     if (loop->route)
         loop->route->free(loop->route);
     if (loop->resolver)

@@ -49,8 +49,9 @@ struct io_loop {
     struct list conns;      /* all connections */
     struct list dials;      /* dials in progress */
     struct io_route *route; /* the transport for outgoing connections, or NULL for direct sockets */
-    struct list children;   /* child processes that have not been reaped */
-    struct io_stdio *stdio; /* NULL unless standard input and output serve as a connection */
+    struct io_route *outbound_route; /* the transport to outbound members, or NULL */
+    struct list children;            /* child processes that have not been reaped */
+    struct io_stdio *stdio;    /* NULL unless standard input and output serve as a connection */
     struct resolver *resolver; /* NULL until the first name lookup */
     struct list dirty;         /* connections with output to flush */
     struct list busy_shares;   /* time budgets (net/io/share.h) that have deferred work */

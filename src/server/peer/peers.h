@@ -119,6 +119,9 @@ struct peers_link {
     uint64_t id;
     bool connected; /* the member has accepted the outgoing connection */
     bool heard;     /* the member's incoming connection was accepted, and is open */
+    /* Both members are outbound, and have never connected to each other on a LAN. A missing link
+     * is then no fault. */
+    bool between_sites;
     const struct peers_refusal *refusal; /* the last one, or NULL */
 };
 

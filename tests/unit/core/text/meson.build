@@ -9,6 +9,7 @@ foreach name : [
   'host_url',
   'json_lex',
   'json_write',
+  'outbound',
   'percent',
   'shell_quote',
   'time_span',
