@@ -14,6 +14,8 @@ keys, and Debian's sshd_config. Only /etc/hosts is shared.
     site.only_port_22()
     site.switch_off("etcd-1")
     site.boot("etcd-1")
+
+With behind={"etcd-2": "a"}, that host is on a LAN behind a masquerading router. See layouts.py.
 """
 
 import os
@@ -24,6 +26,7 @@ from pathlib import Path
 
 from harness import MOAT, WAIT_S, same, wait_for
 from howto import Shell
+from nat import GATEWAY, Router
 from processes import family
 from sshd import newer_sshd_settings
 from sshlab import DISK, HOST_KEY, OPENSSH, Lab
@@ -65,14 +68,16 @@ else
     ln -s /run/lab/installed /run/host/moat
 fi
 ip link set lo up
-ip address add $2/24 dev eth
-ip link set eth up
 exec {OPENSSH}/usr/sbin/sshd -D -e
 """
 SSH_CONFIG = """ControlMaster auto
 ControlPath /run/lab/ssh-%h
 ControlPersist yes
 BatchMode yes
+"""
+# The admin host cannot connect to a host behind NAT, so it logs in from inside that host's network.
+INSIDE = """Match user root host {}
+ProxyCommand nsenter --net=/run/netns/%h bash -c 'exec 3<>/dev/tcp/127.0.0.1/22; cat <&3 & exec cat >&3'
 """
 # The rules have no state, so they also cut the connections that are already open.
 FIREWALL = """table inet only22 {
@@ -94,12 +99,15 @@ class Site:
 
     process = True  # makes the runner print log() after a failure
 
-    def __init__(self, scratch, *names, program=MOAT, separate=False):
+    def __init__(self, scratch, *names, program=MOAT, separate=False, behind=None):
         self.lab = lab = Lab(scratch, "moat", "prometheus", "moat-ca", "postgres", "moat-backup",
                              "moat-backup-drill", "etcd")
         self.names = names
         self.over_ssh = scratch.over_ssh
-        separate = separate or self.over_ssh
+        self.separate = separate = separate or self.over_ssh
+        self.has_nat = behind is not None
+        self.routers = {}  # by the name of the LAN
+        self.places = {}  # the LAN and the address of each host behind NAT
         self.sshd = {}  # each host's first process, whose log() is that of sshd since the last boot
         scratch.servers.append(self)
         lab.needs("nsenter", "runuser", "curl", "jq")
@@ -115,9 +123,15 @@ class Site:
             self._write_stock_files()
         lab.write("/etc/pam.d/runuser", "auth sufficient pam_rootok.so\nsession required pam_permit.so\n")
         lab.write("/run/lab/boot", SEPARATE + BOOT if separate else BOOT)
-        lab.write("/etc/hosts", "".join(f"{self.address(name)} {name}\n" for name in names), mode="a")
         lab.sh("ip link add lan address 02:00:00:00:01:00 type bridge && "
                "ip address add 10.0.0.100/24 dev lan && ip link set lan up")
+        if self.has_nat:
+            lab.needs("nft")
+            lab.sh("echo 0 >/proc/sys/net/ipv4/ip_forward")
+            lab.write("/etc/ssh/ssh_config", INSIDE.format(",".join(names)), mode="a")
+            for name, place in behind.items():
+                self._assign(name, place)
+        lab.write("/etc/hosts", "".join(f"{self.address(name)} {name}\n" for name in names), mode="a")
         self._switch_on(names)
         self.shell = Shell(lab)
 
@@ -153,7 +167,32 @@ class Site:
 
     def address(self, name):
         """The address with which the host boots."""
-        return f"10.0.0.{self._number(name)}"
+        return self.places[name][1] if name in self.places else f"10.0.0.{self._number(name)}"
+
+    def disk(self, name):
+        """The directory that holds the host's own files."""
+        return f"{DISK}/10.0.0.{self._number(name)}"
+
+    def router(self, name):
+        """The nat.Router of a host behind NAT."""
+        return self.routers[self.places[name][0]]
+
+    def plug(self, name, place):
+        """Move a running host to another LAN or address, or with None to the public network."""
+        self._unplug(name)
+        self._assign(name, place)
+        self._plug(name)
+
+    def copy(self, original, to):
+        """Switch the host `to` off, and give it a snapshot of the original's disk. Call boot() next."""
+        if self.sshd[to].alive():
+            self.switch_off(to)
+        self.lab.sh(f"rm -r {self.disk(to)} && pids=$(ip netns pids {original} 2>/dev/null); "
+                    "kill -STOP $pids 2>/dev/null; "
+                    f"cp -a {self.disk(original)} {self.disk(to)}; status=$?; "
+                    "kill -CONT $pids 2>/dev/null; exit $status")
+        if self.separate:
+            self.lab.sh(f"echo {to} $(cat {self.disk(to)}{HOST_KEY}.pub) >>/etc/ssh/ssh_known_hosts")
 
     def only_port_22(self, *names):
         """Make these separate hosts, or all, drop the packets for every other port, also after a boot."""
@@ -167,7 +206,8 @@ class Site:
     def switch_off(self, *names):
         """Cut the power. The other hosts receive no further packet, not even a reset."""
         for name in names:
-            self.lab.sh(f"ssh -O exit root@{name}; ip link delete port{self._number(name)}")
+            self.lab.run(f"ssh -O exit root@{name}")
+            self._unplug(name)
         for name in names:
             self.sshd[name].kill()
             wait_for(lambda n=name: not self.lab.sh(f"ip netns pids {n}"), WAIT_S, f"the end of {name}")
@@ -181,11 +221,42 @@ class Site:
 
     def _command(self, name, line):
         if name in self.names:
-            line = self.routed(line, f"{DISK}/{self.address(name)}/etc/moat")
+            line = self.routed(line, f"{self.disk(name)}/etc/moat")
         return f"ssh root@{name} {shlex.quote(line)}"
 
     def _number(self, name):
         return self.names.index(name) + 1
+
+    def _assign(self, name, place):
+        self.places.pop(name, None)
+        if place is None:
+            return
+        lan, address = (place, None) if isinstance(place, str) else place
+        if lan not in self.routers:
+            self.routers[lan] = Router(self.lab, len(self.routers) + 1)
+        free = (f"192.168.1.{n}" for n in range(10, 255))
+        self.places[name] = lan, address or next(a for a in free if (lan, a) not in self.places.values())
+
+    def _switch(self, name):
+        """The command `ip` for the network that has the host's bridge."""
+        return f"ip -n {self.router(name).namespace}" if name in self.places else "ip"
+
+    def _plug(self, name):
+        number, address, ip = self._number(name), self.address(name), self._switch(name)
+        steps = [f"{ip} link add port{number} type veth peer name eth "
+                 f"address 02:00:00:00:00:{number:02x} netns {name}",
+                 f"{ip} link set port{number} master lan up",
+                 f"ip -n {name} address add {address}/24 dev eth", f"ip -n {name} link set eth up"]
+        if name in self.places:
+            gateway = address.rpartition(".")[0] + ".1"
+            steps += [f"{ip} address replace {gateway}/24 dev lan", f"{ip} neighbour flush dev lan",
+                      f"ip -n {name} route add default via {gateway}"]
+        elif self.has_nat:
+            steps.append(f"ip -n {name} route add default via {GATEWAY}")
+        self.lab.sh(" && ".join(steps))
+
+    def _unplug(self, name):
+        self.lab.sh(f"{self._switch(name)} link delete port{self._number(name)}")
 
     def _configure_ssh(self):
         lab = self.lab
@@ -221,13 +292,11 @@ class Site:
     def _switch_on(self, names):
         """sshd is the first process of a host, so all processes of the host end with it."""
         for name in names:
-            number = self._number(name)
-            self.lab.sh(f"ip netns add {name} && ip link add port{number} type veth peer name eth "
-                        f"address 02:00:00:00:00:{number:02x} netns {name} &&"
-                        f"ip link set port{number} master lan up")
+            self.lab.sh(f"ip netns add {name}")
+            self._plug(name)
             self.sshd[name] = self.lab.start(
                 f"nsenter --net=/run/netns/{name} unshare --mount --uts --pid --kill-child "
-                f"--mount-proc sh /run/lab/boot {name} {self.address(name)}")
+                f"--mount-proc sh /run/lab/boot {name} {os.path.basename(self.disk(name))}")
         for name in names:
             self.sshd[name].logs("Server listening")
         self.lab.sh("ip neighbour flush dev lan")  # a lookup from before the boot may be about to fail
