@@ -113,8 +113,9 @@ groups:
         expr: max without (instance, pod) (moat_member_disk_state{state="hung"})
         for: 1m
         annotations: {summary: "The disk of member {{ $labels.member }}{{ range printf `etcd_server_id{server_id='%s'}` $labels.member | query }} ({{ .Labels.instance }}){{ end }} does not respond. Read that machine's kernel log."}
+      # A member without a link to another site routinely hands over to a member that reaches all.
       - alert: MoatLeaderMoved
-        expr: increase(moat_leader_moves_total{reason=~"disk_.*|link_down|cpu_slow"}[15m]) > 0
+        expr: increase(moat_leader_moves_total{reason=~"disk_.*|cpu_slow"}[15m]) > 0 or (increase(moat_leader_moves_total{reason="link_down"}[15m]) > 0 unless on (instance) max_over_time(moat_link_state{state="between_sites"}[15m]))
         annotations: {summary: "{{ $labels.instance }} has handed over the leadership because of a fault: {{ $labels.reason }}. Run moat doctor."}
 
   # The standby and the leader both report the lag, so the alert fires in either site.

@@ -124,6 +124,7 @@ def expiring(kind, days):
 
 
 LAG = 'moat_learner_lag_seconds{instance="%s",learner="etcd-4",learner_id="4"}'
+MOVES = 'moat_leader_moves_total{instance="%s",reason="%s"}'
 
 def backup(**series):
     return {f"moat_backup_{name}": values for name, values in series.items()}
@@ -151,6 +152,10 @@ SITUATIONS = [
     (link("down", "_x30 1"), []),
     (link("down") | link("down", instance="b"), ["MoatLinkDown"]),
     (link("down") | link("one_way", instance="b", ends=(2, 1)), ["MoatLinkOneWay"]),
+    (link("between_sites"), []),
+    (link("between_sites") | {MOVES % ("a", "link_down"): "0+0x25 1+0x5"}, []),
+    (link("between_sites") | {MOVES % ("a", "disk_hung"): "0+0x25 1+0x5"}, ["MoatLeaderMoved"]),
+    (link("between_sites") | {MOVES % ("b", "link_down"): "0+0x25 1+0x5"}, ["MoatLeaderMoved"]),
     (link("lossy", "_x25 1+0x5"), []),
     (link("lossy", "1 stale " * 16), ["MoatLinkDegraded"]),
     (link("slow") | link("slow", instance="b"), ["MoatLinkDegraded"]),

@@ -4,6 +4,8 @@
 #include "core/base/wr.h"
 
 enum { FLAG_LOADED = 1, FLAG_TIGHT = 2, FLAG_UNREADY = 4, FLAG_END = 8 };
+/* The encoding of LINK_DOWN with between_sites. */
+enum { STATE_BETWEEN_SITES = LINK_STATE_COUNT };
 
 static void encode_move(const struct leader_move *move, struct buf *out)
 {
@@ -34,7 +36,7 @@ void condition_encode(const struct condition_report *report, struct buf *out)
     buf_append_u8(out, (uint8_t)c->link_n);
     for (const struct condition_link *l = c->links; l < c->links + c->link_n; l++) {
         buf_append_u64(out, l->peer);
-        buf_append_u8(out, (uint8_t)l->state);
+        buf_append_u8(out, (uint8_t)(l->between_sites ? STATE_BETWEEN_SITES : l->state));
         buf_append_u32(out, l->rtt_us);
         buf_append_u32(out, l->rtt_high_us);
         buf_append_u32(out, l->rtt_peak_us);
@@ -88,7 +90,9 @@ enum rc condition_decode(struct slice in, struct condition_report *out)
     uint64_t previous = 0;
     for (struct condition_link *l = c->links; l < c->links + c->link_n; l++) {
         l->peer = rd_u64(&r);
-        l->state = (enum link_state)take_below(&r, LINK_STATE_COUNT);
+        unsigned state = take_below(&r, STATE_BETWEEN_SITES + 1);
+        l->between_sites = state == STATE_BETWEEN_SITES;
+        l->state = l->between_sites ? LINK_DOWN : (enum link_state)state;
         l->rtt_us = rd_u32(&r);
         l->rtt_high_us = rd_u32(&r);
         l->rtt_peak_us = rd_u32(&r);

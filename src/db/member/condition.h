@@ -55,6 +55,9 @@ struct condition_link {
     /* The worst round trip to expect if one end of the link were the leader. It includes rare
      * delays and the result of a load test (load_test.h). */
     uint32_t rtt_peak_us;
+    /* The state is LINK_DOWN because both ends are outbound members at different sites, which is
+     * no fault. Since peer protocol 4. */
+    bool between_sites;
 };
 
 /* A leadership transfer. */

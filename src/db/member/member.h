@@ -101,6 +101,8 @@ struct member_options {
     /* Send a short message on the connection that member `to` has opened, where no entries are
      * queued before it. Return false if that is not possible now. May be NULL. */
     bool (*send_back)(void *arg, uint64_t to, struct slice message);
+    /* Return true if no link to this peer is expected (condition_link). May be NULL. */
+    bool (*between_sites)(void *arg, uint64_t peer);
     /* Called when this member has applied its own removal from the cluster and its vote is no
      * longer needed (member_has_left). May be NULL. */
     void (*on_removed)(void *arg);

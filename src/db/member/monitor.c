@@ -35,7 +35,9 @@ void monitor_report(struct member *m)
 {
     AUTO(buf_fini) struct buf message = {0};
     struct condition_report report;
-    describe(m, &report.condition);
+    struct condition own;
+    describe(m, &own);
+    report.condition = own;
     for (size_t i = 0; i < m->monitor.link_n; i++) {
         struct monitor_link *l = m->monitor.links[i];
         if (member_support(m, l->own.peer).protocol < CONDITION_PROTOCOL)
@@ -45,6 +47,9 @@ void monitor_report(struct member *m)
         report.move = moves_latest(m);
         if (report.move.reason == MOVE_CPU_SLOW && !member_speaks_protocol_4(m, l->own.peer))
             report.move.reason = MOVE_LINK_SLOW;
+        for (size_t k = 0; k < own.link_n; k++)
+            report.condition.links[k].between_sites =
+                own.links[k].between_sites && member_speaks_protocol_4(m, l->own.peer);
         buf_clear(&message);
         buf_append_u8(&message, MEMBER_MESSAGE_CONDITION);
         condition_encode(&report, &message);

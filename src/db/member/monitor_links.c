@@ -119,6 +119,8 @@ static void set_state(const struct member *m, struct monitor_link *l, enum link_
         l->warned = false;
     }
     l->own.state = state;
+    l->own.between_sites =
+        state == LINK_DOWN && m->opt.between_sites && m->opt.between_sites(m->opt.arg, l->own.peer);
 }
 
 static void review_link(struct member *m, struct monitor_link *l)

@@ -77,6 +77,16 @@ static void on_peer_output(void *arg, uint64_t to)
         peers_wake(s->peer_transport.peers, to);
 }
 
+static bool between_sites(void *arg, uint64_t peer)
+{
+    const struct peers *peers = ((const struct server *)arg)->peer_transport.peers;
+    struct peers_link link;
+    for (size_t i = 0; peers && peers_link_at(peers, i, &link); i++)
+        if (link.id == peer)
+            return link.between_sites;
+    return false;
+}
+
 static bool send_back(void *arg, uint64_t to, struct slice message)
 {
     struct server *s = arg;
@@ -156,6 +166,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .loaded = loaded,
                                  .wake = on_peer_output,
                                  .send_back = send_back,
+                                 .between_sites = between_sites,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = server_on_removed,
                                  .on_damage = server_on_damage,

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "db/member/address.h"
+#include "db/member/level.h"
 #include "db/state/members.h"
 #include "net/tls/layer.h"
 #include "server/datadir/facts.h"
@@ -126,14 +127,16 @@ static void describe_peers(const struct examiner *e, struct arena *arena,
     for (size_t i = 0; i < MEMBERS_MAX && peers_link_at(peers, i, &link); i++) {
         const struct pb_member *m = members_find(ms, link.id);
         struct pb_peer_refusal *refused = arena_zalloc(arena, sizeof(*refused));
-        all_heard = all_heard && link.heard;
+        all_heard = all_heard && (link.heard || link.between_sites);
         out->peers[out->peers_n++] = (struct pb_peer_link){
             .id = link.id,
             .name = m ? m->name : slice_str(""),
             .connected = link.connected,
             .error = slice_str(peers_last_error(peers, link.id)),
             .refused = !link.heard && find_refusal(e, &link, m, &taken, refused) ? refused : NULL,
-            .rtt_ns = (int64_t)peers_rtt_ns(peers, link.id)};
+            .rtt_ns = (int64_t)peers_rtt_ns(peers, link.id),
+            .between_sites = link.between_sites,
+            .protocol = member_support(e->transport->member, link.id).protocol};
     }
     out->refused = arena_zalloc(arena, TLS_ERRORS_RECENT_MAX * sizeof(*out->refused));
     for (size_t i = 0; i < TLS_ERRORS_RECENT_MAX && !all_heard; i++)

@@ -56,6 +56,9 @@ struct link_health link_health_of(const struct member_reports *all, uint64_t a, 
      * reports disagree, because one of them may be outdated. */
     if (!forth || forth->state != back->state || forth->state == LINK_ONE_WAY)
         return h;
+    /* If only one end remembers that the link has worked, its loss is still a fault. */
+    if (forth->between_sites && back->between_sites)
+        return (struct link_health){"between_sites", h.from, h.to};
     if (forth->state == LINK_DOWN) {
         h.state = is_connected(all, a) && is_connected(all, b) ? "down" : NULL;
         return h;

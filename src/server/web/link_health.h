@@ -24,9 +24,9 @@ struct member_reports {
 };
 
 struct link_health {
-    /* "up", "slow", "lossy", "one_way" or "down". NULL if no report describes the link, or if one
-     * of its ends has no working link at all: that is a fault of the member and not of its links.
-     */
+    /* "up", "slow", "lossy", "one_way", "down" or "between_sites". NULL if no report describes the
+     * link, or if one of its ends has no working link at all: that is a fault of the member and not
+     * of its links. */
     const char *state;
     uint64_t from; /* the lower ID; for "one_way", the member whose messages are lost */
     uint64_t to;

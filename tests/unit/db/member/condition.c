@@ -39,6 +39,21 @@ static void the_stored_sample_keeps_its_meaning(void **state)
     assert_true(slice_eq(buf_slice(&out), slice_of(sample, sizeof(sample))));
 }
 
+static void a_link_between_sites_is_down(void **state)
+{
+    (void)state;
+    AUTO(buf_fini) struct buf out = {0};
+    uint8_t bytes[sizeof(sample)];
+    struct condition_report r;
+    const struct condition_link *links = r.condition.links;
+    memcpy(bytes, sample, sizeof(sample));
+    bytes[79] = 3;
+    assert_int_equal(condition_decode(slice_of(bytes, sizeof(bytes)), &r), RC_OK);
+    assert_true(links[0].state == LINK_DOWN && links[0].between_sites && !links[1].between_sites);
+    condition_encode(&r, &out);
+    assert_true(slice_eq(buf_slice(&out), slice_of(bytes, sizeof(bytes))));
+}
+
 static void any_other_length_is_rejected(void **state)
 {
     (void)state;
@@ -63,7 +78,7 @@ static void invalid_values_are_rejected(void **state)
         {32, 10}, /* reason */
         {33, 0},  /* term */
         {70, 65}, /* number of links */
-        {79, 3},  /* state of a link */
+        {79, 4},  /* state of a link */
         {92, 1},  /* the same peer twice */
     };
     for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
@@ -79,6 +94,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_stored_sample_keeps_its_meaning),
+        cmocka_unit_test(a_link_between_sites_is_down),
         cmocka_unit_test(any_other_length_is_rejected),
         cmocka_unit_test(invalid_values_are_rejected),
     };

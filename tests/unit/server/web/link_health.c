@@ -77,6 +77,20 @@ static void test_a_dead_member_has_no_bad_links(void **state)
     assert_link(1, 2, "up");
 }
 
+static void test_a_link_between_sites_is_down_if_one_end_expects_it(void **state)
+{
+    (void)state;
+    three_sites();
+    set_link(1, 3, LINK_DOWN, 0, 0);
+    link_of(1, 3)->between_sites = true;
+    assert_link(1, 3, "down");
+    link_of(3, 1)->between_sites = true;
+    assert_link(1, 3, "between_sites");
+    all.n = 1; /* the centre of the star has stopped */
+    link_of(1, 2)->state = LINK_DOWN;
+    assert_link(1, 3, "between_sites");
+}
+
 static void test_a_missing_report_does_not_make_a_link_one_way(void **state)
 {
     (void)state;
@@ -105,6 +119,7 @@ int main(void)
         cmocka_unit_test(test_distance_is_no_fault_unless_a_detour_is_much_faster),
         cmocka_unit_test(test_both_ends_must_see_the_loss),
         cmocka_unit_test(test_a_dead_member_has_no_bad_links),
+        cmocka_unit_test(test_a_link_between_sites_is_down_if_one_end_expects_it),
         cmocka_unit_test(test_a_missing_report_does_not_make_a_link_one_way),
         cmocka_unit_test(test_a_one_way_link_has_a_direction),
     };
