@@ -172,6 +172,13 @@ static enum rc take_over_ca(void *arg)
         return rc;
     path_remove_tree(setup_text(n->s, "%s/invitations", r->ca.dir));
     setup_say("The CA is restored, and all former members are revoked.");
+    if (r->ca.had_outbound)
+        setup_say(
+            "Warning: the former cluster had outbound members. Stop any that still run, because "
+            "this command cannot reach them. New members must be able to connect to %s. If "
+            "this machine is behind NAT, only its LAN can join until you forward its ports, "
+            "and run: moat init --address PUBLIC-ADDRESS --behind-nat",
+            n->plan.address);
     recover_explain_theft(n->s, r->ca.dir);
     if (r->backup.image)
         return RC_OK;

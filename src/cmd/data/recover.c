@@ -9,6 +9,7 @@
 #include "core/base/text.h"
 #include "core/cli/table.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "core/text/shell_quote.h"
 #include "doctor/machine/local_member.h"
 #include "server/datadir/recover_reports.h"
@@ -426,6 +427,11 @@ static void print_invite(const struct pb_member *m, struct buf *out)
     buf_append_str(out, m->is_learner ? " --standby\n" : "\n");
 }
 
+static bool is_outbound(const struct pb_member *m)
+{
+    return m && outbound_in_urls(m->peer_urls, m->peer_urls_n);
+}
+
 static void print_next_steps(const struct pb_recover_report *own, const struct local_member *local,
                              bool moved, struct buf *out)
 {
@@ -458,6 +464,12 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
                    "other members' new URLs in the steps that follow.\n\n"
                    "    moat ctl member update %" PRIx64 " --peer-urls=URL\n\n",
                    own->member_id);
+    if (is_outbound(find_member(own, own->member_id)))
+        buf_append_str(out,
+                       "Warning: this is an outbound member, so only clients and new members on\n"
+                       "its LAN can reach it. To change that, forward its ports at the router,\n"
+                       "and run `moat join --address PUBLIC-ADDRESS --behind-nat` here before you\n"
+                       "add members. That command needs the CA on this machine.\n\n");
     if (own->members_n < 2)
         return;
     buf_append_str(out, invited ? by_invite : by_hand);

@@ -10,6 +10,19 @@
 #define ASK_MS  1000u /* for each voter */
 #define POLL_MS 20u
 
+/* Only its first client URL leads to an outbound member from every site. */
+static struct texts list_voters(struct turn *t)
+{
+    struct texts urls = {0};
+    struct arena *arena = &t->calls.arena;
+    for (size_t k = 0; k < t->members.members_n && urls.n < TEXTS_MAX; k++) {
+        const struct pb_member *m = &t->members.members[k];
+        if (!m->is_learner && m->client_urls_n > 0)
+            texts_add(&urls, arena, arena_string(arena, m->client_urls[0]));
+    }
+    return urls.n > 0 ? urls : t->cluster.endpoints;
+}
+
 /* Returns "" if the voter does not answer. */
 static const char *fetch_metrics(struct turn *t, const char *url, uint64_t deadline_ns)
 {
@@ -50,8 +63,9 @@ static bool is_known(struct turn *t, const struct ca *ca, uint64_t number)
 /* The directory is read after each page, because another attendant may publish meanwhile. */
 bool crl_numbers_are_known(struct turn *t)
 {
-    for (size_t k = 0; k < t->cluster.endpoints.n; k++) {
-        const char *page = fetch_metrics(t, t->cluster.endpoints.v[k], blocking_deadline(ASK_MS));
+    const struct texts urls = list_voters(t);
+    for (size_t k = 0; k < urls.n; k++) {
+        const char *page = fetch_metrics(t, urls.v[k], blocking_deadline(ASK_MS));
         AUTO(ca_close) struct ca_dir ca;
         enum rc rc = turn_read_ca(t, &ca);
         for (size_t i = 0; i < ca.cas_n && rc == RC_OK; i++)
@@ -73,10 +87,11 @@ enum rc crl_numbers_await(struct turn *t)
 {
     AUTO(ca_close) struct ca_dir ca;
     enum rc rc = turn_read_ca(t, &ca);
-    for (size_t k = 0; k < t->cluster.endpoints.n; k++) {
+    const struct texts urls = list_voters(t);
+    for (size_t k = 0; k < urls.n; k++) {
         uint64_t deadline_ns = blocking_deadline(ASK_MS);
         while (rc == RC_OK && blocking_now_ns() < deadline_ns &&
-               is_behind(t, &ca, fetch_metrics(t, t->cluster.endpoints.v[k], deadline_ns)))
+               is_behind(t, &ca, fetch_metrics(t, urls.v[k], deadline_ns)))
             rc = calls_pause(&t->a->loop, blocking_deadline(POLL_MS));
     }
     return rc;

@@ -119,7 +119,8 @@ void turn_report(const struct turn *t, const char *fmt, ...) PRINTF(2, 3); /* AT
 const struct pb_member *members_with_id(const struct turn *t, uint64_t id);
 const struct pb_member *members_with_name(const struct turn *t, const char *name);
 const struct pb_member *members_with_url(const struct turn *t, const char *peer_url);
-/* Find out whether the member that answers the attendant has a connection to this member. */
+/* Find out whether the member that answers the attendant has a connection to this member. If both
+ * are outbound, a reachable voter's connection counts too. */
 MUST_USE enum rc members_is_connected(struct turn *t, uint64_t id, bool *out);
 /* Return why the cluster has no connection to a member, or "". */
 const char *members_link_error(struct turn *t, uint64_t id);

@@ -1,4 +1,5 @@
 /* members - adds, watches, promotes and removes the members that invitations bring. */
+#include "core/text/outbound.h"
 #include "setup/attendant/inner.h"
 #include "wire/mailbox.h"
 
@@ -48,11 +49,35 @@ bool attendant_sees_member(const struct pb_level_response *level, uint64_t id, c
     return false;
 }
 
+static bool is_outbound(const struct pb_member *m)
+{
+    return m && outbound_in_urls(m->peer_urls, m->peer_urls_n);
+}
+
+static bool has_link_to_reachable(struct turn *t, uint64_t id)
+{
+    for (size_t i = 0; i < t->members.members_n; i++) {
+        const struct pb_member *m = &t->members.members[i];
+        struct pb_diagnose_response seen;
+        if (is_outbound(m) || m->is_learner ||
+            rotation_diagnose(t, m, SLICE_LIT(""), &seen) != RC_OK)
+            continue;
+        for (size_t k = 0; k < seen.peers_n; k++)
+            if (seen.peers[k].id == id && seen.peers[k].connected)
+                return true;
+    }
+    return false;
+}
+
 enum rc members_is_connected(struct turn *t, uint64_t id, bool *out)
 {
     struct pb_level_response level = {0};
     enum rc rc = calls_run(&t->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
     *out = rc == RC_OK && attendant_sees_member(&level, id, NULL);
+    /* Outbound members at different sites never connect to each other. */
+    if (rc == RC_OK && !*out && level.header && is_outbound(members_with_id(t, id)) &&
+        is_outbound(members_with_id(t, level.header->member_id)))
+        *out = has_link_to_reachable(t, id);
     return calls_explain(&t->calls, rc, "ask which members are connected", t->err);
 }
 

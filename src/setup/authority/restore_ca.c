@@ -2,6 +2,7 @@
 
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "core/x509/crl.h"
 #include "etcd/client/calls.h"
 #include "pki/ca/machines.h"
@@ -9,6 +10,7 @@
 #include "setup/authority/authority.h"
 #include "setup/authority/cluster_file.h"
 #include "setup/authority/forwarding.h"
+#include "setup/authority/issuers.h"
 #include "setup/authority/trust_update.h"
 #include "setup/connect/connection.h"
 #include "setup/mailbox/identity.h"
@@ -131,6 +133,18 @@ static enum rc check_no_leader(const struct identity *id, const struct identity 
         url, status.leader ? " and has a leader" : "");
 }
 
+static bool has_outbound_member(const struct ca_dir *ca)
+{
+    for (size_t i = 0; i < ca->issued.n; i++) {
+        AUTO(pki_template_fini) struct pki_template t = {0};
+        const bool is_issuer = issuers_read(ca, &ca->issued.v[i], &t);
+        for (size_t k = 0; is_issuer && k < t.names.n; k++)
+            if (outbound_is_host(slice_str(t.names.v[k].text)))
+                return true;
+    }
+    return false;
+}
+
 enum rc restore_ca_check(struct restore_ca *r, const char *dir, struct arena *arena,
                          struct err *err)
 {
@@ -167,6 +181,7 @@ enum rc restore_ca_check(struct restore_ca *r, const char *dir, struct arena *ar
     r->clock_doubt = recovery_input_doubt_clock(&ca);
     const struct route route = recovery_input_find_route(&r->from, &ca);
     r->over_ssh = route.active;
+    r->had_outbound = has_outbound_member(&ca);
     rc = make_identity(&ca, &route, &id, &ssh, err);
     for (size_t i = 0; i < f.endpoints.n && rc == RC_OK; i++)
         rc = check_no_leader(&id, &ssh, f.endpoints.v[i], err);

@@ -13,6 +13,7 @@ struct restore_ca {
     bool is_snapshot;           /* not a continuous backup */
     bool unpacks;               /* the sealed copy is to be unpacked in dir */
     bool over_ssh;              /* the lost cluster had an active SSH route */
+    bool had_outbound;          /* the lost cluster had an outbound member */
     const char *clock_doubt;    /* as from recovery_input_doubt_clock */
 };
 
@@ -23,7 +24,7 @@ MUST_USE enum rc restore_ca_check_key(const struct restore_ca *r, const struct t
 /* Set r->unpacks. Fails if r->dir does not belong to the backup or to the key. */
 MUST_USE enum rc restore_ca_choose(struct restore_ca *r, struct err *err);
 /* Check that the CA in dir is usable, and that its cluster has no leader. Sets r->from.cluster,
- * r->over_ssh and r->clock_doubt. */
+ * r->over_ssh, r->had_outbound and r->clock_doubt. */
 MUST_USE enum rc restore_ca_check(struct restore_ca *r, const char *dir, struct arena *arena,
                                   struct err *err);
 

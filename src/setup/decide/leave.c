@@ -6,7 +6,10 @@ static struct leave_decision decide_listed(const struct leave_facts *f)
         return (struct leave_decision){LEAVE_LAST_VOTER, .ends_cluster = true};
     if (f->other_voters_up <= f->other_voters / 2)
         return (struct leave_decision){LEAVE_LOSES_QUORUM};
-    return (struct leave_decision){.removes_member = true};
+    if (f->links_others)
+        return (struct leave_decision){LEAVE_LINKS_OTHERS};
+    return (struct leave_decision){f->is_last_reachable ? LEAVE_LAST_REACHABLE : LEAVE_NO_OBJECTION,
+                                   .removes_member = true};
 }
 
 static struct leave_decision decide_cluster(const struct leave_facts *f)
@@ -36,8 +39,12 @@ struct leave_decision leave_decide(const struct leave_facts *f)
     const bool is_complete = f->dir.progress == PLAN_JOINED || f->dir.progress == PLAN_DONE;
     if (d.objection != LEAVE_NO_OBJECTION)
         return d;
-    /* A machine with a new address looks the same as a copy whose original is switched off. */
-    if (d.removes_member && is_complete && f->location == RUNS_UNSEEN && f->has_lost_address)
+    /* A machine with a new address looks the same as a copy whose original is switched off. So does
+     * any stopped outbound member, because a copy at another site can have the same address. */
+    const bool removes_unseen = d.removes_member && is_complete && f->location == RUNS_UNSEEN;
+    if (removes_unseen && f->is_outbound)
+        d.objection = LEAVE_OUTBOUND_UNSEEN;
+    else if (removes_unseen && f->has_lost_address)
         d.objection = LEAVE_ADDRESS_LOST;
     else if (f->holds_ca && !d.ends_cluster)
         d.objection = LEAVE_HOLDS_CA;

@@ -22,8 +22,11 @@ struct leave_facts {
     enum leave_listing listing;
     enum member_location location;
     size_t other_voters, other_voters_up; /* with LEAVE_LISTED */
-    bool has_lost_address;                /* this machine no longer has the member's address */
-    bool knows_no_other_member;           /* according to the plan and the client directory */
+    bool links_others;      /* no other voter is connected to a quorum of the others */
+    bool is_last_reachable; /* unlike this member, all other voters are outbound */
+    bool is_outbound;
+    bool has_lost_address;      /* this machine no longer has the member's address */
+    bool knows_no_other_member; /* according to the plan and the client directory */
 };
 
 /* Why the command is refused. --force overrides every objection. */
@@ -32,7 +35,10 @@ enum leave_objection {
     LEAVE_LOCATION_UNCLEAR,
     LEAVE_LAST_VOTER,
     LEAVE_LOSES_QUORUM,
+    LEAVE_LINKS_OTHERS,
+    LEAVE_LAST_REACHABLE,
     LEAVE_ADDRESS_LOST,
+    LEAVE_OUTBOUND_UNSEEN,
     LEAVE_OTHER_MEMBER, /* see LEAVE_NAME_REUSED */
     LEAVE_NO_QUORUM,
     LEAVE_HOLDS_CA

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "pki/trust/bundle.h"
 #include "setup/attendant/revocation.h"
 #include "setup/authority/authority.h"
@@ -26,6 +27,9 @@
 #define REVOKE_MS    5000u
 #define UNLOCK_POLLS 60 /* a foreground command may first have to finish a request */
 
+#define ADD_REACHABLE                                                                              \
+    "First add a member on a machine that the others can reach: moat invite --member"
+
 /* In the default client directory: a member has left, and repeating that must not delete this key.
  */
 #define KEPT_FILE ".kept-by-leave"
@@ -37,6 +41,7 @@ struct leaving {
     enum rc (*remove_tunnel)(struct setup *s, const struct profile *client);
     struct membership m;
     struct other_voters others;
+    bool is_last_reachable;
     bool can_remove; /* the cluster keeps its quorum without this member */
     bool only_local; /* the cluster must not change, because the member may run elsewhere */
 };
@@ -82,6 +87,10 @@ static void ask_cluster(struct leaving *c, struct leave_facts *f)
     if (c->m.self) {
         f->listing = LEAVE_LISTED;
         c->others = membership_count(n, &c->m.list, id);
+        f->is_outbound = outbound_in_urls(c->m.self->peer_urls, c->m.self->peer_urls_n);
+        f->links_others = c->others.linked <= c->others.count / 2;
+        f->is_last_reachable = c->is_last_reachable =
+            !f->is_outbound && !c->m.self->is_learner && c->others.outbound == c->others.count;
     } else if (removal_is_shown(n, &c->m)) {
         f->listing = LEAVE_REMOVED;
     } else {
@@ -130,6 +139,23 @@ static enum rc report_objection(struct leaving *c, enum leave_objection objectio
             setup_text(s, "the cluster would lose its quorum; these voters are down:%s",
                        c->others.down),
             "First start them, or remove them with `moat ctl member remove`.");
+    case LEAVE_LINKS_OTHERS:
+        return advise_force(c,
+                            "the cluster would lose its quorum, because the remaining voters are "
+                            "outbound members that cannot connect to each other",
+                            ADD_REACHABLE);
+    case LEAVE_LAST_REACHABLE:
+        return advise_force(c,
+                            "all other voters are outbound members, so no client or new member "
+                            "outside their LAN could reach the cluster",
+                            ADD_REACHABLE);
+    case LEAVE_OUTBOUND_UNSEEN:
+        return advise_force(
+            c,
+            "it is an outbound member that is not connected to the cluster, so this machine may "
+            "be a copy",
+            "Start the member on the original machine, and repeat this command. Leaving anyway "
+            "removes the member from the cluster.");
     case LEAVE_ADDRESS_LOST:
         return advise_force(
             c,
@@ -161,13 +187,15 @@ static enum rc request_removal(struct leaving *c)
     struct node *n = &c->n;
     const struct pb_move_leader_request move = {.target_id = c->others.available->id};
     const struct pb_member_remove_request removal = {.id = c->m.self->id};
+    /* Another member's answer would pass through this one, which stops when it is removed. */
+    const struct pb_member *asked = c->is_last_reachable ? c->m.self : c->others.available;
     struct err why = {.rc = RC_AGAIN};
     if (c->others.leader == removal.id) /* after a failure, the others elect a leader */
         (void)!membership_call(n, c->m.self->client_urls,
                                (struct membership_call){METHOD_MOVE_LEADER, &move}, NULL);
     for (int i = 0; i < REMOVE_POLLS && why.rc == RC_AGAIN; i++) {
         why = (struct err){0};
-        if (membership_call(n, c->others.available->client_urls,
+        if (membership_call(n, asked->client_urls,
                             (struct membership_call){METHOD_MEMBER_REMOVE, &removal},
                             &why) == RC_OK)
             return RC_OK;

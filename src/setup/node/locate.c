@@ -1,5 +1,6 @@
 #include "setup/node/locate.h"
 
+#include "core/text/outbound.h"
 #include "setup/attendant/attendant.h"
 #include "setup/node/data.h"
 #include "setup/node/host.h"
@@ -39,10 +40,13 @@ static enum rc ask_is_connected(struct node *n, uint64_t id, bool *out)
 }
 
 /* The members send their messages only to the listed peer URL, so a copy's server never learns of a
- * leader. */
+ * leader. The members stop a copy of an outbound member while the original answers them. An
+ * outbound member's name leads to whichever server they have accepted, and its LAN address proves
+ * nothing. */
 enum member_location locate_member(struct node *n, uint64_t id, bool has_quorum)
 {
-    const bool own_address = host_is_own(n->plan.address);
+    const bool outbound = outbound_is_url(slice_str(plan_url(n->s, &n->plan, n->plan.peer_port)));
+    const bool own_address = !outbound && host_is_own(n->plan.address);
     const uint64_t deadline_ns = blocking_deadline(STALE_CONNECTION_MS);
     if (own_address && !has_quorum)
         return RUNS_UNSEEN;
@@ -58,8 +62,10 @@ enum member_location locate_member(struct node *n, uint64_t id, bool has_quorum)
         if (known && !connected)
             return RUNS_UNSEEN;
         /* NAT, or the network of a container, can lead the address to the server of these files. */
-        const bool may_be_local = own_address || (runs && (!answers || n->plan.behind_nat));
-        if (!may_be_local && answers_at_its_address(n))
+        const bool may_be_local =
+            own_address || (runs && (!answers || n->plan.behind_nat || outbound));
+        /* systemd may have started the server here during the request. */
+        if (!may_be_local && answers_at_its_address(n) && !(outbound && node_data_is_in_use(n)))
             return RUNS_ELSEWHERE;
         if (!has_quorum)
             return RUNS_UNSEEN;

@@ -1,6 +1,7 @@
 #include "setup/node/membership.h"
 
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "setup/node/host.h"
 #include "setup/profile/renew.h"
 
@@ -148,22 +149,55 @@ static bool ask_status(struct node *n, const struct slice *url, struct pb_status
     return membership_call(n, url, ask, NULL) == RC_OK && out->header;
 }
 
+static bool is_outbound(const struct pb_member *m)
+{
+    return outbound_in_urls(m->peer_urls, m->peer_urls_n);
+}
+
+/* Count the voters other than `self` to which the member is connected, including the member. */
+static size_t count_links(struct node *n, const struct pb_member_list_response *list, uint64_t self,
+                          const struct pb_member *m)
+{
+    struct pb_diagnose_response seen;
+    const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
+                                        MEMBERSHIP_ASK_MS};
+    size_t count = 1;
+    if (membership_call(n, m->client_urls, ask, NULL) != RC_OK)
+        return count;
+    for (size_t i = 0; i < list->members_n; i++)
+        for (size_t k = 0; k < seen.peers_n; k++)
+            count += seen.peers[k].id == list->members[i].id && seen.peers[k].id != self &&
+                     seen.peers[k].connected && !list->members[i].is_learner;
+    return count;
+}
+
 struct other_voters membership_count(struct node *n, const struct pb_member_list_response *list,
                                      uint64_t self)
 {
     struct other_voters v = {.down = ""};
+    const struct pb_member *reachable = NULL;
     for (const struct pb_member *m = list->members; m && m < list->members + list->members_n; m++) {
         struct pb_status_response status;
         if (m->id == self || m->is_learner)
             continue;
         v.count++;
-        if (m->client_urls_n > 0 && ask_status(n, m->client_urls, &status) && status.leader) {
-            v.up++;
-            v.available = m;
-            v.leader = status.leader;
-        } else {
+        v.outbound += is_outbound(m);
+        if (m->client_urls_n == 0 || !ask_status(n, m->client_urls, &status) || !status.leader) {
             v.down = setup_text(n->s, "%s %s", v.down, arena_string(&n->s->arena, m->name));
+            continue;
         }
+        v.up++;
+        v.leader = status.leader;
+        reachable = is_outbound(m) ? reachable : m;
+        const size_t links = reachable ? 0 : count_links(n, list, self, m);
+        if (links > v.linked) {
+            v.linked = links;
+            v.available = m;
+        }
+    }
+    if (reachable) { /* every member can connect to it */
+        v.linked = v.up;
+        v.available = reachable;
     }
     return v;
 }

@@ -38,9 +38,13 @@ struct membership {
 struct membership membership_ask(struct node *n, uint64_t timeout_ms);
 
 struct other_voters {
-    size_t count, up;                  /* a voter is up if it answers and has a leader */
-    const char *down;                  /* the names of the rest, each after a space */
-    const struct pb_member *available; /* one that is up, or NULL */
+    size_t count, up; /* a voter is up if it answers and has a leader */
+    const char *down; /* the names of the rest, each after a space */
+    size_t outbound;
+    /* The size of the largest group in which one voter is connected to all the rest. It is smaller
+     * than `up` if outbound members at different sites depend on `self`. */
+    size_t linked;
+    const struct pb_member *available; /* that one voter, or NULL if none is up */
     uint64_t leader;
 };
 

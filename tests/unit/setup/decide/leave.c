@@ -13,7 +13,7 @@
 
 static bool take_facts(unsigned counter, struct leave_facts *f)
 {
-    f->dir = take_dir(&counter);
+    *f = (struct leave_facts){take_dir(&counter)};
     f->listing = take(&counter, 4);
     f->location = take(&counter, 4);
     f->other_voters = take(&counter, VOTER_COUNTS);
@@ -85,11 +85,38 @@ static void a_removal_keeps_the_quorum_and_never_comes_from_a_copy(void **state)
     assert_true(removals > 0);
 }
 
+static void outbound_members_only_add_objections(void **state)
+{
+    (void)state;
+    struct leave_facts f;
+    unsigned unseen = 0;
+    for (unsigned i = 0; i < COMBINATIONS; i++) {
+        if (!take_facts(i, &f) || !leave_decide(&f).removes_member)
+            continue;
+        struct leave_facts centre = f;
+        centre.is_last_reachable = true;
+        assert_int_equal(leave_decide(&centre).objection, LEAVE_LAST_REACHABLE);
+        assert_true(leave_decide(&centre).removes_member);
+        centre.links_others = true;
+        assert_int_equal(leave_decide(&centre).objection, LEAVE_LINKS_OTHERS);
+        assert_false(leave_decide(&centre).removes_member);
+
+        struct leave_facts leaf = f;
+        leaf.is_outbound = true;
+        const bool may_be_copy = f.location == RUNS_UNSEEN && has_joined(&f.dir);
+        unseen += may_be_copy;
+        assert_int_equal(leave_decide(&leaf).objection,
+                         may_be_copy ? LEAVE_OUTBOUND_UNSEEN : leave_decide(&f).objection);
+    }
+    assert_true(unseen > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leave_decides_as_released),
         cmocka_unit_test(a_removal_keeps_the_quorum_and_never_comes_from_a_copy),
+        cmocka_unit_test(outbound_members_only_add_objections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
