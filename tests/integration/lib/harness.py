@@ -118,6 +118,7 @@ class Scratch:
         self.servers = []
         self.keep = False
         self.over_ssh = False  # see routes.py
+        self.nat = None
 
     def __enter__(self):
         return self

@@ -105,6 +105,9 @@ class Site:
         self.names = names
         self.over_ssh = scratch.over_ssh
         self.separate = separate = separate or self.over_ssh
+        if behind is None and scratch.nat:
+            hidden = names[2 if scratch.nat == "two" else 1:]
+            behind = {name: "lan" if scratch.nat == "lan" else name for name in hidden}
         self.has_nat = behind is not None
         self.routers = {}  # by the name of the LAN
         self.places = {}  # the LAN and the address of each host behind NAT

@@ -61,7 +61,8 @@ class Local:
 
     def __init__(self, scratch, *users):
         self.over_ssh = scratch.over_ssh
-        self.lab = Spread(scratch) if self.over_ssh else Lab(scratch, "ann", *users)
+        self.spread = bool(scratch.over_ssh or scratch.nat)
+        self.lab = Spread(scratch) if self.spread else Lab(scratch, "ann", *users)
         self.programs = []  # every command that was started; after form(), init and the joins
         self.tokens = []
         scratch.servers.append(self)
@@ -75,11 +76,11 @@ class Local:
 
     def address(self, directory=None):
         """The address of the member in this directory, or of the first member."""
-        return self.lab.address(directory) if self.over_ssh else "127.0.0.1"
+        return self.lab.address(directory) if self.spread else "127.0.0.1"
 
     def other_address(self, directory):
         """An address to which the member in this directory can move."""
-        return self.lab.add_address(directory) if self.over_ssh else "127.0.0.2"
+        return self.lab.add_address(directory) if self.spread else "127.0.0.2"
 
     def copy_ca(self, directory, to):
         """Copy a CA under its locks, because a running attendant replaces files."""
@@ -127,7 +128,7 @@ class Local:
         for program in programs:
             check(program.alive(), program.log())
             pid = program.process.pid
-            os.kill(family(pid)[1] if self.over_ssh else pid, signal.SIGTERM)  # nsenter passes on no signal
+            os.kill(family(pid)[1] if self.spread else pid, signal.SIGTERM)  # nsenter passes on no signal
         for program in programs:
             same(program.ends(), 0, program.log())
 

@@ -1,8 +1,9 @@
-"""Spreads the members of an invited.Local over hosts that admit only port 22.
+"""Spreads the members of an invited.Local over hosts that admit only port 22, or are behind NAT.
 
 A member with --ssh needs root and a machine of its own. So ann's commands run as root, without systemd,
 on hosts that share her home directory. A command whose --dir is a member's, or is inside it, runs on that
 member's host. All other commands, including those of the CA, run on a host without a member.
+The host of a `moat init` is always reachable.
 """
 
 import base64
@@ -31,7 +32,8 @@ class Spread:
     """Stands in for the Lab of a Local."""
 
     def __init__(self, scratch: Scratch) -> None:
-        self.site = Site(scratch, *(f"host-{n}" for n in range(1, MEMBER_HOSTS + 1)), CLIENT)
+        self.site = Site(scratch, *(f"host-{n}" for n in range(1, MEMBER_HOSTS + 1)), CLIENT,
+                         separate=True)
         self.hosts: dict[str, str] = {}  # by the member's directory
         self.defaults: dict[str, str] = {}  # the directories of the commands that name none
         os.rmdir("/run/systemd/system")
@@ -80,6 +82,8 @@ class Spread:
         directory = os.path.join(HOME, named[1]) if named else ""
         if _creates_member(line):
             self.hosts.setdefault(directory, f"host-{len(self.hosts) + 1}")
+            if "moat init" in line and self.hosts[directory] in self.site.places:
+                self.site.plug(self.hosts[directory], None)
         line = self.site.routed(line, directory)
         host = self.hosts.get(directory) or self.hosts.get(os.path.dirname(directory), CLIENT)
         if line.startswith("moat doctor"):  # it looks for the process that attends the CA
