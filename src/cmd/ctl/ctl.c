@@ -8,6 +8,7 @@
 #include "core/text/fields.h"
 #include "core/text/gotext.h"
 #include "net/fetch/get.h"
+#include "setup/connect/connection.h"
 #include "setup/profile/local_ports.h"
 #include "setup/profile/renew.h"
 
@@ -175,6 +176,10 @@ int ctl_setup(struct ctl *ctl)
     if (code == EXIT_OK && ctl->all_members &&
         connect_origin(&ctl->choice, "endpoints") == CONNECT_DIRECTORY)
         connect_renew(&ctl->choice, &ctl->loop, &ctl->settings);
+    if (code == EXIT_OK)
+        connect_route_outbound(ctl->loop.io, &ctl->settings,
+                               ctl->choice.directory.applies ? &ctl->choice.directory.profile
+                                                             : NULL);
     return code;
 }
 

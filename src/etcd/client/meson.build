@@ -10,6 +10,7 @@ lib = static_library(folder.underscorify(), files(
   'lock_waiter.c',
   'message.c',
   'mirror.c',
+  'outbound_route.c',
   'session.c',
   'snapshot.c',
   'status.c',

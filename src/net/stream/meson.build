@@ -1,4 +1,5 @@
 lib = static_library(folder.underscorify(), files(
+  'outbound_message.c',
   'proxy_connect.c',
   'socks.c',
   'splice.c',

@@ -6,7 +6,7 @@
 #define USER_PREFIX "invite-" /* followed by the invitation's ID */
 #define ID_LEN      8u
 
-static bool is_invitee(struct slice name)
+bool invitee_is_user(struct slice name)
 {
     const struct slice prefix = SLICE_LIT(USER_PREFIX);
     if (name.n != prefix.n + ID_LEN || !slice_has_prefix(name, prefix))
@@ -22,9 +22,9 @@ static bool is_invitee(struct slice name)
  * the name in its client's certificate. */
 static struct slice invitee_of(const struct rpc_call *call)
 {
-    if (is_invitee(call->holder))
+    if (invitee_is_user(call->holder))
         return call->holder;
-    return is_invitee(call->name) ? call->name : (struct slice){0};
+    return invitee_is_user(call->name) ? call->name : (struct slice){0};
 }
 
 static bool is_message_key(struct rpc_call *call, struct slice key, const char *kind)

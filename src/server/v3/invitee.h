@@ -16,6 +16,8 @@
 /* Each write counts as at least this size, because the attendant may respond with its own. */
 #define INVITEE_WRITE_BYTES_MIN (4u << 10)
 
+/* Return true if this is the name in the certificate of an invitation token. */
+bool invitee_is_user(struct slice name);
 /* Return true if the caller is not a token's user, or may make this request. Otherwise answer the
  * call with an error. */
 bool invitee_admit(struct api *a, struct rpc_call *call, struct slice message);

@@ -2,6 +2,7 @@
  * settings of its account's client directory, and moat-ca.service uses those of the member. */
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
+#include "etcd/client/outbound_route.h"
 #include "pki/doctor/dial.h"
 #include "setup/attendant/inner.h"
 #include "setup/profile/profile.h"
@@ -39,6 +40,16 @@ static bool find_url(struct turn *t, struct tunnel_url *out)
     return true;
 }
 
+static void route_outbound(struct turn *t, struct blocking_loop *loop)
+{
+    const struct texts *urls = &t->cluster.endpoints;
+    struct slice *endpoints = arena_alloc(&t->calls.arena, urls->n * sizeof(*endpoints));
+    for (size_t i = 0; i < urls->n; i++)
+        endpoints[i] = slice_str(urls->v[i]);
+    outbound_route_open(loop->io, &(struct outbound_route_options){
+                                      endpoints, urls->n, identity_options(&t->a->identity)});
+}
+
 static bool open_ssh(struct turn *t)
 {
     struct blocking_loop *loop = &t->a->ssh;
@@ -50,6 +61,8 @@ static bool open_ssh(struct turn *t)
         blocking_loop_fini(loop);
         loop->io = NULL;
     }
+    if (loop->io)
+        route_outbound(t, loop);
     loop->stop_fd = t->a->loop.stop_fd;
     return loop->io;
 }

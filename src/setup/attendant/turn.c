@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/lock.h"
 #include "core/os/process.h"
+#include "etcd/client/outbound_route.h"
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/member_url.h"
@@ -239,9 +240,14 @@ static enum rc open_client(struct turn *t, const struct texts *urls, struct slic
                                        .dial_timeout_ms = DIAL_MS,
                                        .trouble = on_trouble,
                                        .arg = a};
-    if (opt.tls)
-        a->client = client_new(ssh_url_cluster_loop(t), &opt);
-    return opt.tls ? RC_OK : RC_INVALID;
+    if (!opt.tls)
+        return RC_INVALID;
+    a->client = client_new(ssh_url_cluster_loop(t), &opt);
+    const struct outbound_route_options through = {endpoints, urls->n, files};
+    outbound_route_open(a->loop.io, &through);
+    if (a->ssh.io)
+        outbound_route_open(a->ssh.io, &through);
+    return RC_OK;
 }
 
 /* The client is made again when the certificate, the trusted CAs, the endpoints or the route have

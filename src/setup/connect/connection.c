@@ -2,6 +2,7 @@
 
 #include "core/base/secret.h"
 #include "core/cli/password.h"
+#include "etcd/client/outbound_route.h"
 
 static enum rc ask_password(struct connection *c, struct err *err)
 {
@@ -35,6 +36,8 @@ enum rc connect_prepare(struct connection *c, const struct connect_sources *from
     }
     if (!connect_split_user(&c->settings) && ask_password(c, err) != RC_OK)
         return RC_INVALID;
+    connect_route_outbound(c->loop.io, &c->settings,
+                           c->choice.directory.applies ? &c->choice.directory.profile : NULL);
     struct bastion_options ssh = c->settings.ssh;
     if (from->avoid && connect_uses_route(&c->choice)) {
         ssh.avoid = from->avoid;
@@ -44,6 +47,23 @@ enum rc connect_prepare(struct connection *c, const struct connect_sources *from
         ssh.refresh = NULL; /* it would log in again, on another thread */
     }
     return bastion_open(c->loop.io, &ssh, err);
+}
+
+void connect_route_outbound(struct io_loop *loop, const struct connect_settings *s,
+                            const struct profile *directory)
+{
+    AUTO(buf_fini) struct buf urls = {0};
+    if (connect_has_dial_order(s))
+        buf_append(&urls, s->dial_order.urls, s->dial_order.n * sizeof(struct slice));
+    else
+        buf_append(&urls, s->endpoints, s->endpoints_n * sizeof(struct slice));
+    if (directory) {
+        const struct profile_settings *known = &directory->settings;
+        buf_append(&urls, known->endpoints, known->endpoints_n * sizeof(struct slice));
+    }
+    outbound_route_open(loop, &(struct outbound_route_options){(const void *)urls.p,
+                                                               urls.n / sizeof(struct slice),
+                                                               s->tls, s->direct});
 }
 
 static void on_trouble(void *arg, const char *sentence)
@@ -82,7 +102,10 @@ enum rc connect_open(struct connection *c, const struct connect_settings *s, str
 {
     c->settings = *s;
     enum rc rc = connect_open_loop(c, &s->ssh, err);
-    return rc == RC_OK ? connect_login(c, err) : rc;
+    if (rc != RC_OK)
+        return rc;
+    connect_route_outbound(c->loop.io, s, NULL);
+    return connect_login(c, err);
 }
 
 enum rc connect_open_urls(struct connection *c, const char *urls,

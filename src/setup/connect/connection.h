@@ -22,6 +22,10 @@ struct connection {
  * SSH login has failed, which each new connection tries again. */
 MUST_USE enum rc connect_prepare(struct connection *c, const struct connect_sources *from,
                                  const struct connect_policy *policy, struct err *err);
+/* Let the loop reach outbound members through the endpoints of `s`, and through those of the client
+ * directory, which may be NULL. connect_prepare and connect_open do this themselves. */
+void connect_route_outbound(struct io_loop *loop, const struct connect_settings *s,
+                            const struct profile *directory);
 /* Create c->calls.client from c->settings, and log in. If the TLS files are unusable, err is set
  * and there is no client. After other failures, c->calls has the reason. */
 MUST_USE enum rc connect_login(struct connection *c, struct err *err);

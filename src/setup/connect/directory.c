@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/text/outbound.h"
 #include "setup/profile/follow.h"
 #include "setup/profile/local_ports.h"
 #include "setup/profile/renew.h"
@@ -10,14 +11,15 @@
 
 #define MEMBERS_TIMEOUT_MS 1000u
 
-/* Return the first wanted endpoint that is not known, or NULL. */
+/* Return the first wanted endpoint that is not known, or NULL. An outbound member's name counts as
+ * known, because only a member of the directory's cluster can connect the client to it. */
 static const char *first_unknown(const struct flag_value *wanted,
                                  const struct profile_settings *known)
 {
     for (size_t i = 0; i < wanted->list_n; i++) {
         struct slice url = text_trim(slice_str(wanted->list[i]));
         if (!endpoints_contain(known->endpoints, known->endpoints_n, url) &&
-            !profile_knows_learner(known, url))
+            !profile_knows_learner(known, url) && !outbound_is_url(url))
             return wanted->list[i];
     }
     return NULL;

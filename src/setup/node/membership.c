@@ -19,6 +19,8 @@ enum rc membership_connect(struct connection *c, const struct profile *p, struct
         to.ssh = (struct bastion_options){.url = p->ssh, .unattended = true};
     c->calls.retry = CALLS_RETRY_UNAVAILABLE;
     enum rc rc = connect_open(c, &to, err);
+    if (rc == RC_OK)
+        connect_route_outbound(c->loop.io, &to, p);
     c->calls.timeout_ms = timeout_ms;
     return rc;
 }

@@ -1,0 +1,4 @@
+lib = static_library(folder.underscorify(), files(
+  'streams.c',
+  'targets.c',
+), kwargs: folder_options)
