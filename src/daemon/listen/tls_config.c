@@ -41,6 +41,8 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
         who.name = peer->name;
     free(arg);
     struct tls_config *s = a.config;
+    if (s->opt.protocol && slice_is(peer->protocol, s->opt.protocol))
+        return s->opt.serve_protocol(a.arg, &who, a.serve);
     if (!s->opt.peers || s->opt.any_address)
         return a.serve(a.arg, &who);
     return peer_san_verify(&(struct peer_san_options){.loop = s->loop,
@@ -387,7 +389,9 @@ static enum rc load(struct tls_config *s, struct err *err)
     tls.cert = s->serves_both ? s->both_certs : s->cert;
     tls.key = s->serves_both ? s->both_keys : s->key;
     tls.server = true;
-    tls.protocols = "h2,http/1.1";
+    AUTO(mem_free_at)
+    char *protocols = mem_printf("h2,http/1.1,%s", s->opt.protocol ? s->opt.protocol : "");
+    tls.protocols = protocols;
     s->tls = tls_new(&tls, err);
     if (!s->tls)
         return err->rc;

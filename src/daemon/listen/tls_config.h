@@ -44,6 +44,11 @@ struct tls_config_options {
      * lists may be NULL. */
     const struct conf_urls *advertised_urls;
     const struct conf_urls *listen_urls[2];
+    /* Optional: an ALPN protocol besides HTTP, and the function that serves it. `serve_http` is the
+     * function of the listener that has accepted the connection. */
+    const char *protocol;
+    struct layer *(*serve_protocol)(void *arg, const struct http_peer *peer,
+                                    listen_serve_fn *serve_http);
 };
 
 struct tls_config {

@@ -7,6 +7,7 @@
 #include "daemon/life/daemon.h"
 #include "daemon/listen/listeners.h"
 #include "server/datadir/resident.h"
+#include "server/outbound/streams.h"
 #include "server/run/ca_feed.h"
 #include "server/run/cluster_log.h"
 #include "server/run/examiner.h"
@@ -63,6 +64,7 @@ struct server {
     struct port_locks port_locks;
     struct own_sshd_watch sshd;
     struct listeners listeners;
+    struct outbound_streams streams;
     struct timer removed;     /* fires after this member is removed from the cluster */
     const char **client_urls; /* the advertised client URLs, for the member list */
     const char *program;      /* the `program` argument of server_run */
@@ -79,6 +81,9 @@ static inline bool server_has_failed(const struct server *s)
 /* Bind the server's addresses, and choose the handler for each kind of listener (listen.c). */
 MUST_USE enum rc server_listen(struct server *s, struct err *err);
 void server_stop_listening(struct server *s);
+/* Callback for tls_config_options.serve_protocol. */
+struct layer *server_accept_stream(void *server, const struct http_peer *peer,
+                                   listen_serve_fn *serve_http);
 /* Start checking this machine's sshd, if the other members connect through it. */
 void server_watch_sshd(struct server *s);
 void server_follow_route(void *server); /* callback for ca_feed.on_route */

@@ -78,6 +78,13 @@ static struct layer *on_peer(void *arg, const struct http_peer *peer)
     return peer_transport_accept(&((struct server *)arg)->peer_transport, peer);
 }
 
+static const struct members *list_members(void *arg, uint64_t *self)
+{
+    const struct server *s = arg;
+    *self = s->id.member_id;
+    return s->open.services.api ? state_members(member_state(s->open.member)) : NULL;
+}
+
 enum rc server_listen(struct server *s, struct err *err)
 {
     bool apart = s->conf->listen_client_http_urls.n > 0;
@@ -91,6 +98,8 @@ enum rc server_listen(struct server *s, struct err *err)
     s->peer_transport.arg = s;
     s->peer_transport.serve = on_peer_client;
     s->peer_transport.serve_probe = on_probe;
+    outbound_streams_init(&s->streams,
+                          &(struct outbound_streams_options){s->loop, s, list_members});
     enum rc rc = listeners_open(&s->listeners, &opt, err);
     return rc == RC_OK ? port_locks_take(&s->port_locks, s->conf->pki, &s->listeners, err) : rc;
 }
@@ -100,6 +109,13 @@ void server_stop_listening(struct server *s)
     own_sshd_watch_stop(&s->sshd);
     port_locks_release(&s->port_locks);
     listeners_close(&s->listeners);
+}
+
+struct layer *server_accept_stream(void *server, const struct http_peer *peer,
+                                   listen_serve_fn *serve_http)
+{
+    struct server *s = server;
+    return serve_http == on_metrics ? NULL : outbound_streams_accept(&s->streams, peer->name);
 }
 
 static void on_sshd_repaired(struct own_sshd_watch *w)

@@ -6,6 +6,7 @@
 #include "db/lmdb/store.h"
 #include "etcd/conf/options.h"
 #include "etcd/conf/source.h"
+#include "net/stream/outbound_message.h"
 #include "server/audit/log.h"
 #include "server/datadir/peer_urls.h"
 #include "server/run/inner.h"
@@ -34,8 +35,10 @@ static enum rc start(void *arg, struct err *err)
     /* When invoked as "etcd", accept world-readable keys, because Kubernetes mounts keys that
      * way. */
     bool strict = s->program && !s->conf->allow_loose_keys;
-    const struct tls_config_options clients = conf_options_client_tls(s->conf, strict);
+    struct tls_config_options clients = conf_options_client_tls(s->conf, strict);
     const struct tls_config_options peers = conf_options_peer_tls(s->conf, strict);
+    clients.protocol = OUTBOUND_STREAM_ALPN;
+    clients.serve_protocol = server_accept_stream;
     s->loop = s->daemon.loop;
     s->env = s->daemon.env;
     metrics_init(&s->metrics);
