@@ -1,6 +1,7 @@
 #include "access/cluster/proxies.h"
 
 #include "access/rights/key_text.h"
+#include "core/text/outbound.h"
 
 #define MEMBER_MS 2000u /* how long a member that is down delays the command */
 
@@ -52,7 +53,8 @@ void access_proxies_read(struct connection *link, struct access_cluster *c,
         const struct pb_member *m = &c->members[i];
         struct slice url = {0};
         bool answered = m->id == first;
-        for (size_t k = 0; k < m->client_urls_n && !answered; k++) {
+        for (size_t k = 0; k < outbound_usable_urls(m->client_urls, m->client_urls_n) && !answered;
+             k++) {
             if (!slice_has_prefix(m->client_urls[k], SLICE_LIT("https://")))
                 continue; /* a proxy is recognized only by its certificate */
             url = m->client_urls[k];

@@ -6,6 +6,7 @@
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -62,42 +63,76 @@ int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
     struct slice *all = arena_alloc(&ctl->arena, (*n + 1) * sizeof(*all));
     size_t at = 0;
     for (size_t i = 0; i < r.members_n; i++) {
-        for (size_t j = 0; j < r.members[i].client_urls_n; j++)
-            all[at++] = r.members[i].client_urls[j];
+        const struct pb_member *m = &r.members[i];
+        for (size_t j = 0; j < outbound_usable_urls(m->client_urls, m->client_urls_n); j++)
+            all[at++] = m->client_urls[j];
     }
     *out = all;
+    *n = at;
     return EXIT_OK;
 }
 
-/* List the endpoints to query: the client URLs of all members with --cluster, otherwise
- * --endpoints. */
-static int targets(struct ctl *ctl, struct answers *out)
+static bool is_listed(const struct pb_member *m, const struct slice *endpoints, size_t n)
 {
-    const struct slice *endpoints = ctl->settings.endpoints;
-    out->n = ctl->settings.endpoints_n;
-    if (flag_bool(ctl->flags, "cluster")) {
-        int code = ctl_cluster_endpoints(ctl, &endpoints, &out->n);
-        if (code != EXIT_OK)
-            return code;
-    }
-    out->v = arena_zalloc(&ctl->arena, (out->n + 1) * sizeof(*out->v));
-    for (size_t i = 0; i < out->n; i++)
-        out->v[i].endpoint = endpoints[i];
-    return EXIT_OK;
+    for (size_t i = 0; i < m->client_urls_n; i++)
+        if (endpoints_contain(endpoints, n, m->client_urls[i]))
+            return true;
+    return false;
 }
 
-/* Call `one` for each endpoint, with a separate client for each. */
+bool ctl_add_outbound_members(struct ctl *ctl, const struct slice **endpoints, size_t *n)
+{
+    struct pb_member_list_response r;
+    if (flag_bool(ctl->flags, "cluster") ||
+        connect_origin(&ctl->choice, "endpoints") != CONNECT_DIRECTORY)
+        return true;
+    if (ctl_try(ctl, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &r) != RC_OK)
+        return false;
+    struct slice *all = arena_alloc(&ctl->arena, (*n + r.members_n) * sizeof(*all));
+    *endpoints = memcpy(all, *endpoints, *n * sizeof(*all));
+    for (size_t i = 0; i < r.members_n; i++) {
+        const struct pb_member *m = &r.members[i];
+        if (!m->is_learner && m->client_urls_n > 0 && outbound_is_url(m->client_urls[0]) &&
+            !(r.header && r.header->member_id == m->id) && !is_listed(m, all, *n))
+            all[(*n)++] = m->client_urls[0];
+    }
+    return true;
+}
+
+/* Extend the answers to the n endpoints, which begin with those that already have an answer. */
+static void add_answers(struct ctl *ctl, struct answers *all, const struct slice *endpoints,
+                        size_t n)
+{
+    struct answer *v = arena_zalloc(&ctl->arena, (n + 1) * sizeof(*v));
+    for (size_t i = 0; i < n; i++)
+        v[i] = i < all->n ? all->v[i] : (struct answer){.endpoint = endpoints[i]};
+    *all = (struct answers){v, n};
+}
+
+/* Call `one` for each endpoint, with a separate client for each. With --cluster, the endpoints are
+ * the client URLs of all members. */
 static int query_endpoints(struct ctl *ctl, struct answers *all,
                            void (*one)(struct ctl *, struct answer *))
 {
-    for (size_t i = 0; i < all->n; i++) {
-        int code;
-        ctl->calls.client = ctl_client(ctl, &all->v[i].endpoint, 1, &code);
+    const struct slice *endpoints = ctl->settings.endpoints;
+    size_t n = ctl->settings.endpoints_n;
+    bool complete = false;
+    int code =
+        flag_bool(ctl->flags, "cluster") ? ctl_cluster_endpoints(ctl, &endpoints, &n) : EXIT_OK;
+    if (code != EXIT_OK)
+        return code;
+    add_answers(ctl, all, endpoints, n);
+    for (size_t i = 0; i < n; i++) {
+        ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
         if (!ctl->calls.client)
             return code;
         buf_clear(&ctl->calls.status.explain);
         one(ctl, &all->v[i]);
         all->v[i].explain = arena_copy(&ctl->arena, buf_slice(&ctl->calls.status.explain));
+        if (!complete && all->v[i].answered) {
+            complete = ctl_add_outbound_members(ctl, &endpoints, &n);
+            add_answers(ctl, all, endpoints, n);
+        }
         client_free(ctl->calls.client);
         ctl->calls.client = NULL;
     }
@@ -286,8 +321,6 @@ int cmd_endpoint_status(struct ctl *ctl)
     ctl->all_members = true;
     int code = ctl_setup(ctl);
     if (code == EXIT_OK)
-        code = targets(ctl, &all);
-    if (code == EXIT_OK)
         code = query_endpoints(ctl, &all, ask_status);
     if (code != EXIT_OK)
         return code;
@@ -338,8 +371,6 @@ int cmd_endpoint_hashkv(struct ctl *ctl)
     struct answers all = {0};
     ctl->all_members = true;
     int code = ctl_setup(ctl);
-    if (code == EXIT_OK)
-        code = targets(ctl, &all);
     if (code == EXIT_OK)
         code = query_endpoints(ctl, &all, ask_hash);
     if (code != EXIT_OK)
@@ -462,8 +493,6 @@ int cmd_endpoint_health(struct ctl *ctl)
     struct answers all = {0};
     ctl->all_members = true;
     int code = ctl_setup(ctl);
-    if (code == EXIT_OK)
-        code = targets(ctl, &all);
     if (code == EXIT_OK)
         code = query_endpoints(ctl, &all, ask_health);
     if (code != EXIT_OK)

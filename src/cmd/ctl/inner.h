@@ -124,6 +124,10 @@ int ctl_read_password(struct ctl *ctl, struct slice *out);
 
 /* Get the client URLs of all members. On failure, print the error and return an exit code. */
 int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n);
+/* A client directory does not list the outbound members of other machines. If the n endpoints are
+ * the directory's, ask the connected server for those members, and add their URLs. Returns false if
+ * the server has not answered. */
+bool ctl_add_outbound_members(struct ctl *ctl, const struct slice **endpoints, size_t *n);
 
 int ctl_print_role(const struct ctl *ctl, struct slice name,
                    const struct pb_auth_role_get_response *r);

@@ -3,6 +3,7 @@
 #include "cmd/ctl/print.h"
 #include "core/base/mem.h"
 #include "core/text/gotext.h"
+#include "core/text/outbound.h"
 #include "core/text/shell_quote.h"
 
 #include <inttypes.h>
@@ -82,7 +83,7 @@ int cmd_alarm_disarm(struct ctl *ctl)
 
 /* ---- defrag ---- */
 
-static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
+static bool defragment(struct ctl *ctl, struct slice endpoint)
 {
     const struct pb_defragment_request request = {0};
     struct pb_defragment_response response;
@@ -103,15 +104,16 @@ static void defragment(struct ctl *ctl, struct slice endpoint, bool *failed)
         if (ctl->calls.status.explain.n > 0)
             ctl_explain(ctl, "%.*s", (int)ctl->calls.status.explain.n,
                         (const char *)ctl->calls.status.explain.p);
-        *failed = true;
     }
     buf_fini(&took);
     buf_fini(&why);
+    return rc == RC_OK;
 }
 
 int cmd_defrag(struct ctl *ctl)
 {
     bool failed = false;
+    bool complete = false;
     ctl->offline = flag_changed(ctl->flags, "data-dir");
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
@@ -124,8 +126,10 @@ int cmd_defrag(struct ctl *ctl)
         code = ctl_cluster_endpoints(ctl, &endpoints, &n);
     for (size_t i = 0; code == EXIT_OK && i < n; i++) {
         ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
-        if (ctl->calls.client)
-            defragment(ctl, endpoints[i], &failed);
+        if (ctl->calls.client && !defragment(ctl, endpoints[i]))
+            failed = true;
+        else if (ctl->calls.client && !complete)
+            complete = ctl_add_outbound_members(ctl, &endpoints, &n);
         client_free(ctl->calls.client);
         ctl->calls.client = NULL;
     }
@@ -147,7 +151,22 @@ static int no_leader(const struct slice *endpoints, size_t n)
     return EXIT_BAD_ARGS;
 }
 
-/* Find the leader among the endpoints. On success, ctl->calls.client is connected to the leader. */
+/* Return the URL of the leader if it is an outbound member, and otherwise NULL. */
+static const struct slice *find_outbound_leader(struct ctl *ctl, uint64_t leader)
+{
+    struct pb_member_list_response list;
+    if (ctl_try(ctl, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &list) != RC_OK)
+        return NULL;
+    for (size_t i = 0; i < list.members_n; i++) {
+        const struct pb_member *m = &list.members[i];
+        if (m->id == leader && m->client_urls_n > 0 && outbound_is_url(m->client_urls[0]))
+            return m->client_urls;
+    }
+    return NULL;
+}
+
+/* Find the leader among the endpoints and the outbound members, which endpoints rarely list. On
+ * success, ctl->calls.client is connected to the leader. */
 static int find_leader(struct ctl *ctl, uint64_t *leader)
 {
     const struct slice *endpoints = ctl->settings.endpoints;
@@ -165,8 +184,14 @@ static int find_leader(struct ctl *ctl, uint64_t *leader)
             *leader = r.leader;
             return EXIT_OK;
         }
+        const struct slice *url = find_outbound_leader(ctl, r.leader);
         client_free(ctl->calls.client);
         ctl->calls.client = NULL;
+        if (url) {
+            *leader = r.leader;
+            ctl->calls.client = ctl_client(ctl, url, 1, &code);
+            return code;
+        }
     }
     return no_leader(endpoints, n);
 }

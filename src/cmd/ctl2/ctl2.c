@@ -11,6 +11,7 @@
 #include "core/text/gotext.h"
 #include "etcd/client/client.h"
 #include "etcd/client/discover.h"
+#include "etcd/client/outbound_route.h"
 #include "setup/import/backup.h"
 #include "ssh/client/bastion.h"
 
@@ -267,6 +268,7 @@ int ctl2_connect(struct ctl2 *c, bool sync)
     c->options.trace = flag_bool(c->flags, "debug") ? print_curl : NULL;
     c->client = client_v2_new(&c->loop, &c->options);
     client_v2_set_endpoints(c->client, all.v, all.n);
+    outbound_route_open(c->loop.io, &(struct outbound_route_options){all.v, all.n, tls_files(c)});
     code = prepare_endpoints(c);
     if (code == EXIT2_OK)
         code = resolve_route(c);

@@ -2,6 +2,7 @@
  * requests /health from each member's own client URLs. */
 #include "cmd/ctl/process.h"
 #include "cmd/ctl2/inner.h"
+#include "core/text/outbound.h"
 #include "net/fetch/request.h"
 
 #include <signal.h>
@@ -60,8 +61,10 @@ static enum rc fetch_health(struct ctl2 *c, const char *url, bool *healthy, stru
 static enum rc check_member(struct ctl2 *c, const struct client_v2_member *m)
 {
     const char *id = (const char *)m->id.p;
-    for (size_t i = 0; i < m->client_urls.n; i++) {
-        const char *url = (const char *)m->client_urls.v[i].p;
+    const struct client_v2_texts urls = {m->client_urls.v,
+                                         outbound_usable_urls(m->client_urls.v, m->client_urls.n)};
+    for (size_t i = 0; i < urls.n; i++) {
+        const char *url = (const char *)urls.v[i].p;
         struct err why = {0};
         bool healthy = false;
         enum rc rc = fetch_health(c, url, &healthy, &why);
@@ -74,11 +77,11 @@ static enum rc check_member(struct ctl2 *c, const struct client_v2_member *m)
         }
         printf("failed to check the health of member %s on %s: %s\n", id, url, why.text);
     }
-    if (m->client_urls.n == 0) {
+    if (urls.n == 0) {
         printf("member %s is unreachable: no available published client urls\n", id);
     } else {
         printf("member %s is unreachable: [", id);
-        ctl2_print_list(m->client_urls, " ");
+        ctl2_print_list(urls, " ");
         printf("] are all unreachable\n");
     }
     return RC_CLOSED;

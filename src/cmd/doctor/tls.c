@@ -7,11 +7,12 @@
 #include "core/base/text.h"
 #include "core/cli/environment.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "core/x509/member.h"
 #include "pki/doctor/dial.h"
 #include "pki/doctor/report.h"
 #include "pki/doctor/tls.h"
-#include "setup/connect/resolve.h"
+#include "setup/connect/connection.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,7 +218,12 @@ static int examine_all(const struct cli *cli, const struct connect_choice *files
     int status = 0;
     if (blocking_loop_init(&loop, &err) != RC_OK)
         return cli_fail(1, "%s", err.text);
-    const struct bastion_options ssh = connect_ssh_options(files);
+    struct bastion_options ssh = connect_ssh_options(files);
+    AUTO(profile_fini) struct profile own = {0};
+    if (outbound_in_list(rest) && profile_read(&own, NULL, NULL) == RC_OK) {
+        connect_route_outbound_as(loop.io, &own);
+        ssh.url = ssh.url.url ? ssh.url : own.ssh;
+    }
     if (bastion_open(loop.io, &ssh, &err) != RC_OK) {
         blocking_loop_fini(&loop);
         return cli_fail(1, "%s", err.text);

@@ -4,7 +4,9 @@
 #include "cmd/probe/inner.h"
 #include "core/base/secret.h"
 #include "core/cli/password.h"
-#include "setup/connect/resolve.h"
+#include "core/text/outbound.h"
+#include "setup/connect/connection.h"
+#include "setup/profile/follow.h"
 
 static void note_source(const struct connect_choice *c, struct probe_report *report)
 {
@@ -44,6 +46,24 @@ static enum rc complete_login(struct connect_settings *who, struct arena *arena,
                            : err_set(err, RC_INVALID, "--user has no name before the colon");
 }
 
+/* The directory's certificate only opens the streams. The probed credential is used inside them. */
+static enum rc route_outbound(const struct probe_command *c, struct connect_choice *choice,
+                              struct err *err)
+{
+    const struct profile *p = &choice->directory.profile;
+    struct bastion_options ssh = {.url = p->ssh};
+    if (!outbound_is_url(slice_str(c->url)))
+        return RC_OK;
+    if (!choice->directory.applies)
+        return err_set(err, RC_INVALID,
+                       "%s is an outbound member: probe it from an enrolled machine, or use its "
+                       "LAN address",
+                       c->url);
+    connect_route_outbound_as(c->loop->io, p);
+    follow_route(p, &ssh);
+    return bastion_open(c->loop->io, &ssh, err);
+}
+
 int probe_command_etcd(const struct probe_command *c, struct probe_report *report)
 {
     static const char *const names[] = {"cert", "key", "user"};
@@ -58,7 +78,8 @@ int probe_command_etcd(const struct probe_command *c, struct probe_report *repor
     struct err err = {0};
     if (connect_resolve(&sources, &connect_policy_probe, &choice, &err) != RC_OK ||
         connect_complete(&choice, c->loop, &who, &err) != RC_OK ||
-        complete_login(&who, &choice.arena, &err) != RC_OK)
+        complete_login(&who, &choice.arena, &err) != RC_OK ||
+        route_outbound(c, &choice, &err) != RC_OK)
         return cli_fail(PROBE_EXIT_UNDECIDED, "%s", err.text);
     note_source(&choice, report);
     const struct probe_etcd_options opt = {.url = c->url,

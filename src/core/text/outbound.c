@@ -31,3 +31,8 @@ bool outbound_in_list(struct slice urls)
             return true;
     return false;
 }
+
+size_t outbound_usable_urls(const struct slice *client_urls, size_t n)
+{
+    return n > 0 && outbound_is_url(client_urls[0]) ? 1 : n;
+}

@@ -20,5 +20,9 @@ bool outbound_is_url(struct slice url);
 bool outbound_in_urls(const struct slice *urls, size_t n);
 /* The same for a comma-separated list. */
 bool outbound_in_list(struct slice urls);
+/* Return how many of a member's n client URLs a client may dial, counted from the first. An
+ * outbound member is dialed only by its name: at the client's site, another machine may have the
+ * member's LAN address. */
+size_t outbound_usable_urls(const struct slice *client_urls, size_t n);
 
 #endif

@@ -1,6 +1,7 @@
 #include "etcd/client/v2_members.h"
 
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 
 static void read_member(struct client_v2_json *j, struct client_v2_member *out)
 {
@@ -143,6 +144,15 @@ enum rc client_v2_members_remove(const struct client_v2_members_call *a, struct 
     return unexpected(&answer, a->failure);
 }
 
+static bool contains(const struct buf *urls, struct slice url)
+{
+    const struct slice *v = (const void *)urls->p;
+    for (size_t i = 0; i < urls->n / sizeof(*v); i++)
+        if (slice_eq(v[i], url))
+            return true;
+    return false;
+}
+
 enum rc client_v2_members_sync(const struct client_v2_members_call *a)
 {
     struct client_v2_members members = {0};
@@ -150,9 +160,18 @@ enum rc client_v2_members_sync(const struct client_v2_members_call *a)
     enum rc rc = client_v2_members_list(a, &members);
     if (rc != RC_OK)
         return rc;
-    for (size_t i = 0; i < members.n; i++)
-        for (size_t k = 0; k < members.v[i].client_urls.n; k++)
-            buf_append(&urls, &members.v[i].client_urls.v[k], sizeof(struct slice));
+    bool has_outbound = false;
+    for (size_t i = 0; i < members.n; i++) {
+        const struct client_v2_texts *own = &members.v[i].client_urls;
+        if (outbound_in_urls(own->v, own->n))
+            has_outbound = true;
+        else
+            buf_append(&urls, own->v, own->n * sizeof(*own->v));
+    }
+    /* The server that has answered may be an outbound member on this LAN. */
+    const struct slice answered = arena_copy(a->arena, slice_str(client_v2_endpoint(a->client, 0)));
+    if (has_outbound && !contains(&urls, answered))
+        buf_append(&urls, &answered, sizeof(answered));
     if (urls.n == 0)
         return client_v2_fail(a->failure, RC_NOT_FOUND, "client: no endpoints available");
     client_v2_set_endpoints(a->client, (const void *)urls.p, urls.n / sizeof(struct slice));

@@ -45,8 +45,9 @@ MUST_USE enum rc client_v2_members_update(const struct client_v2_members_call *a
 /* Remove a member. It is not an error if the member was already removed. */
 MUST_USE enum rc client_v2_members_remove(const struct client_v2_members_call *a, struct slice id);
 
-/* Set the client's endpoints to the client URLs of all members. Returns RC_NOT_FOUND if no member
- * has a client URL. */
+/* Set the client's endpoints to the client URLs of all reachable members. If there are outbound
+ * members, the endpoint that has answered is kept too. Returns RC_NOT_FOUND if no member has a
+ * client URL. */
 MUST_USE enum rc client_v2_members_sync(const struct client_v2_members_call *a);
 
 #endif

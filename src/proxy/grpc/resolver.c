@@ -5,6 +5,7 @@
 #include "core/base/mem.h"
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 #include "proxy/grpc/inner.h"
 #include "proxy/grpc/namespace.h"
 
@@ -216,27 +217,33 @@ void resolver_serve(void *arg, struct rpc_call *call, struct slice message)
 /* ---- Refreshing the cluster's endpoints ---- */
 
 /* Replace the endpoints with the client URLs of the voting members. If the current endpoint uses
- * TLS, only https URLs are accepted. */
+ * TLS, only https URLs are accepted. An outbound member is used only while it is the current
+ * endpoint, because another machine may have its LAN address. */
 static void follow(struct resolver *r, const struct pb_member_list_response *list)
 {
     struct slice urls[UPSTREAM_ENDPOINTS_MAX];
     AUTO(buf_fini) struct buf text = {0};
     bool secure = upstream_endpoint(&r->proxy->up)->tls;
+    AUTO(mem_free_at) char *in_use = mem_strdup(upstream_endpoint(&r->proxy->up)->text);
+    const struct slice in_use_url = slice_str(in_use);
     size_t current = SIZE_MAX;
     size_t n = 0;
     for (size_t i = 0; i < list->members_n; i++) {
         const struct pb_member *m = &list->members[i];
-        for (size_t k = 0; !m->is_learner && k < m->client_urls_n && n < ARRAY_LEN(urls); k++) {
-            if (secure && !slice_has_prefix(m->client_urls[k], SLICE_LIT("https://")))
+        bool has_answered = list->header && list->header->member_id == m->id;
+        bool outbound = outbound_in_urls(m->client_urls, m->client_urls_n);
+        const struct slice *own = outbound ? &in_use_url : m->client_urls;
+        size_t own_n = outbound ? has_answered : m->client_urls_n;
+        for (size_t k = 0; !m->is_learner && k < own_n && n < ARRAY_LEN(urls); k++) {
+            if (secure && !outbound && !slice_has_prefix(own[k], SLICE_LIT("https://")))
                 continue;
             buf_append_str(&text, n > 0 ? "," : "");
-            buf_append_slice(&text, m->client_urls[k]);
+            buf_append_slice(&text, own[k]);
             /* Also recognize the current member by its ID, because --endpoints may use a different
              * name than the member advertises. */
-            if (slice_is(m->client_urls[k], upstream_endpoint(&r->proxy->up)->text) ||
-                (current == SIZE_MAX && list->header && list->header->member_id == m->id))
+            if (slice_eq(own[k], in_use_url) || (current == SIZE_MAX && has_answered))
                 current = n;
-            urls[n++] = m->client_urls[k];
+            urls[n++] = own[k];
         }
     }
     if (n == 0 || slice_eq(buf_slice(&text), buf_slice(&r->endpoints)))

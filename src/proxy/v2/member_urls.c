@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "core/text/json_lex.h"
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 
 #include <stdlib.h>
 
@@ -99,9 +100,19 @@ static void read_urls(struct json_lex *l, bool strict, struct url_set *out)
     }
 }
 
+static bool has_outbound_name(const struct url_set *urls)
+{
+    for (size_t i = 0; i < urls->n; i++)
+        if (outbound_is_url(slice_str(urls->v[i])))
+            return true;
+    return false;
+}
+
+/* An outbound member is skipped, because another machine may have its LAN address. */
 static void read_member(struct json_lex *l, struct member_urls *out)
 {
     AUTO(buf_fini) struct buf scratch = {0};
+    AUTO(url_set_fini) struct url_set peers = {0};
     AUTO(url_set_fini) struct url_set clients = {0};
     bool first = true;
     bool learner = false;
@@ -109,7 +120,7 @@ static void read_member(struct json_lex *l, struct member_urls *out)
     while (json_more(l, '}', &first)) {
         struct slice name = json_name(l, &scratch);
         if (slice_eq_fold(name, SLICE_LIT("peerURLs")))
-            read_urls(l, false, &out->peers);
+            read_urls(l, false, &peers);
         else if (slice_eq_fold(name, SLICE_LIT("clientURLs")))
             read_urls(l, false, &clients);
         else if (slice_eq_fold(name, SLICE_LIT("isLearner")) && json_take_word(l, "true"))
@@ -117,6 +128,10 @@ static void read_member(struct json_lex *l, struct member_urls *out)
         else
             json_skip(l, &scratch);
     }
+    if (has_outbound_name(&peers))
+        return;
+    for (size_t i = 0; i < peers.n; i++)
+        (void)url_set_add(&out->peers, slice_str(peers.v[i]));
     out->incomplete |= !learner && clients.n == 0;
     for (size_t i = 0; !learner && i < clients.n; i++)
         (void)url_set_add(&out->clients, slice_str(clients.v[i]));

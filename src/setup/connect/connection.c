@@ -66,6 +66,14 @@ void connect_route_outbound(struct io_loop *loop, const struct connect_settings 
                                                                s->tls, s->direct});
 }
 
+void connect_route_outbound_as(struct io_loop *loop, const struct profile *directory)
+{
+    const struct profile *p = directory;
+    const struct connect_settings s = {
+        .tls = {.cacert = p->servers, .cert = p->cert, .key = p->key}};
+    connect_route_outbound(loop, &s, p);
+}
+
 static void on_trouble(void *arg, const char *sentence)
 {
     struct connection *c = arg;

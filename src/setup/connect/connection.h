@@ -26,6 +26,8 @@ MUST_USE enum rc connect_prepare(struct connection *c, const struct connect_sour
  * directory, which may be NULL. connect_prepare and connect_open do this themselves. */
 void connect_route_outbound(struct io_loop *loop, const struct connect_settings *s,
                             const struct profile *directory);
+/* The same with only the directory's endpoints, and with its certificate. */
+void connect_route_outbound_as(struct io_loop *loop, const struct profile *directory);
 /* Create c->calls.client from c->settings, and log in. If the TLS files are unusable, err is set
  * and there is no client. After other failures, c->calls has the reason. */
 MUST_USE enum rc connect_login(struct connection *c, struct err *err);

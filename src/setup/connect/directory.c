@@ -147,7 +147,8 @@ void connect_directory_apply_for_url(struct connect_choice *c, const char *url)
 {
     struct profile *p = &c->directory.profile;
     supply_cas_beside_certificate(c);
-    if (profile_read(p, NULL, NULL) != RC_OK || !lists_url(p, url))
+    if (profile_read(p, NULL, NULL) != RC_OK ||
+        !(lists_url(p, url) || outbound_is_url(slice_str(url))))
         return;
     connect_supply(c, "cacert", p->servers, CONNECT_DIRECTORY);
     if (!connect_is_set(c, "user") && !connect_is_set(c, "password"))
