@@ -23,6 +23,17 @@ void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss
             self, causes[loss], witness, self);
 }
 
+void advise_copy(struct err *out, uint64_t self)
+{
+    err_set(out, RC_FOREIGN,
+            "this machine is a copy of member %" PRIx64
+            ": another server was already connected to the cluster as that member. Two servers "
+            "with one vote could lose writes, so this data directory will not start again. Keep "
+            "the other server running, and run `moat leave` here. To make this machine a member, "
+            "then run `moat join` with a new token",
+            self);
+}
+
 void advise_peer_loss(struct err *out, uint64_t peer)
 {
     err_set(out, RC_FOREIGN,

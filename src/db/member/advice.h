@@ -12,6 +12,7 @@ enum loss {
 };
 
 void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss);
+void advise_copy(struct err *out, uint64_t self);
 void advise_peer_loss(struct err *out, uint64_t peer);
 /* Describe a divergence between this member and a peer. `restored` is true if this member's data
  * was restored from a snapshot. */

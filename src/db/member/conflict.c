@@ -37,9 +37,14 @@ static struct contact *contact_of(struct conflict *c, uint64_t id)
     return p;
 }
 
-static bool has_lost_data(const struct conflict *c)
+static bool is_copy(const struct conflict *c)
 {
-    return c->runs.now.witness != 0;
+    return c->runs.now.witness == c->member->id.member;
+}
+
+static bool has_current_run(const struct run_list *runs)
+{
+    return runs->n > 0 && runs->v[runs->n - 1].last_index == RUN_IS_CURRENT;
 }
 
 static bool is_restored(const struct conflict *c)
@@ -66,6 +71,12 @@ static void describe(const struct conflict *c, struct lineage *out)
                             .raise = state_level_mark(c->member->state).mark,
                             .history = c->history,
                             .runs = c->runs.durable.own};
+    /* This may be a copy (clone.h). A peer that recorded its run, or its stop, would accuse the
+     * original of data loss. */
+    if (c->clone.starting) {
+        out->runs.n -= has_current_run(&out->runs);
+        out->lost = out->lost && !is_copy(c);
+    }
     if (c->member->opt.repairs) { /* report no Raft history: it was in the damaged database */
         out->unused = true;
         return;
@@ -93,12 +104,23 @@ static void report_to(struct conflict *c, const struct contact *p, struct lineag
     consensus_send(c->member->consensus, p->id, buf_slice(&message));
 }
 
-static void report_to_all(struct conflict *c)
+void conflict_report(struct conflict *c)
 {
     struct lineage own;
     describe(c, &own);
     for (size_t i = 0; i < c->n; i++)
         report_to(c, c->contacts[i], &own);
+}
+
+bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS])
+{
+    struct lineage own;
+    describe(m->conflict, &own);
+    bool shares = own.raise != 0 && own.raise == marks[2];
+    for (size_t i = 0; i < own.history.n; i++)
+        shares = shares || own.history.marks[i].nonce == marks[0] ||
+                 own.history.marks[i].nonce == marks[1];
+    return shares;
 }
 
 /* ---- Recording the last seen state of peers ---- */
@@ -107,11 +129,6 @@ static void save(struct conflict *c)
 {
     c->saved_ns = env_now_ns(c->member->env);
     runs_save(&c->runs);
-}
-
-static bool has_current_run(const struct run_list *runs)
-{
-    return runs->n > 0 && runs->v[runs->n - 1].last_index == RUN_IS_CURRENT;
 }
 
 static void on_saved(struct runs *r, enum rc rc)
@@ -123,7 +140,7 @@ static void on_saved(struct runs *r, enum rc rc)
                  STR("this member may fail to detect that another member has lost data"));
     c->save_failed = rc != RC_OK;
     if (rc == RC_OK && c->started)
-        report_to_all(c);
+        conflict_report(c);
 }
 
 static bool is_listed(const struct member *m, uint64_t id)
@@ -225,6 +242,10 @@ static void advise_self(const struct conflict *c, struct err *out)
 {
     const struct member *m = c->member;
     enum loss loss = LOSS_OLDER;
+    if (is_copy(c)) {
+        advise_copy(out, m->id.member);
+        return;
+    }
     /* On its first start, a data directory is empty or restored, never an outdated copy. */
     bool first_run = c->runs.now.own.first + c->runs.now.own.n <= 2;
     if (first_run || c->runs.now.seen_n == 0 ||
@@ -249,10 +270,16 @@ static void admit_loss(struct conflict *c, uint64_t witness)
     c->isolated = c->blocked = true;
     c->warning = (struct err){0};
     advise_self(c, &c->warning);
-    log_error(m->env->log, "cluster.data_lost", "member-id", HEX64(m->id.member), "what",
-              STR(c->warning.text));
+    log_error(m->env->log, is_copy(c) ? "cluster.member_copied" : "cluster.data_lost", "member-id",
+              HEX64(m->id.member), "what", STR(c->warning.text));
     save(c);
     env_after(m->env, &c->stopping, alone ? 0 : CONFLICT_STOP_MS * (uint64_t)NS_PER_MS);
+}
+
+void conflict_stop_copy(struct conflict *c)
+{
+    if (!is_copy(c))
+        admit_loss(c, c->member->id.member);
 }
 
 /* Check one peer for a diverged history or data loss. Returns true if the divergence has changed,
@@ -359,7 +386,7 @@ static void on_tick(struct timer *t)
     bool due = env_now_ns(env) - c->saved_ns >= CONFLICT_SAVE_MS * (uint64_t)NS_PER_MS;
     if (c->save_failed || (due && has_unsaved_sightings(c)))
         save(c);
-    report_to_all(c);
+    conflict_report(c);
     if (c->n > 0)
         env_after(env, t, CONFLICT_REPORT_MS * (uint64_t)NS_PER_MS);
 }
@@ -401,7 +428,7 @@ void conflict_marked(struct conflict *c)
     if (!c->started || c->n == 0)
         return;
     (void)check_all(c);
-    report_to_all(c);
+    conflict_report(c);
 }
 
 void conflict_found(struct conflict *c, uint64_t id, enum consensus_conflict kind)
@@ -413,7 +440,7 @@ void conflict_found(struct conflict *c, uint64_t id, enum consensus_conflict kin
     p->log_differs = p->log_differs || kind == CONSENSUS_LOG_DIFFERS;
     p->log_shrank = p->log_shrank || kind == CONSENSUS_LOG_SHRANK;
     if (check_all(c))
-        report_to_all(c);
+        conflict_report(c);
 }
 
 void conflict_connected(struct conflict *c, uint64_t to, bool up)
@@ -439,7 +466,8 @@ void conflict_accepted(struct conflict *c, uint64_t from)
     *p = (struct contact){.id = from,
                           .connected = p->connected,
                           .heard_ns = env_now_ns(c->member->env),
-                          .logged = p->logged};
+                          .logged = p->logged,
+                          .clone.defended_ns = p->clone.defended_ns};
 }
 
 enum rc conflict_receive(struct conflict *c, uint64_t from, struct slice body)
@@ -454,7 +482,7 @@ enum rc conflict_receive(struct conflict *c, uint64_t from, struct slice body)
     p->reported = true;
     p->heard_ns = env_now_ns(c->member->env);
     if (check_all(c))
-        report_to_all(c);
+        conflict_report(c);
     if (!has_lost_data(c))
         note_sighting(c, p);
     return RC_OK;
@@ -464,7 +492,7 @@ bool conflict_admits(const struct conflict *c, uint64_t from)
 {
     struct contact *p = find_contact(c, from);
     if (!p || is_sound(p))
-        return !c->isolated;
+        return !c->isolated && !c->clone.starting;
     p->heard_ns = env_now_ns(c->member->env);
     return false;
 }
@@ -514,6 +542,7 @@ enum rc conflict_start(struct conflict *c, struct err *err)
     if (c->runs.durable.own.n > 0)
         save(c);
     c->started = true;
+    c->clone.opened_ns = env_now_ns(m->env);
     return RC_OK;
 }
 
@@ -535,6 +564,7 @@ void conflict_halt(struct conflict *c)
     c->started = false;
     timer_stop(c->member->env->timers, &c->tick);
     timer_stop(c->member->env->timers, &c->stopping);
+    timer_stop(c->member->env->timers, &c->clone.review);
 }
 
 void conflict_free(struct conflict *c)
@@ -546,55 +576,4 @@ void conflict_free(struct conflict *c)
     for (size_t i = 0; i < c->n; i++)
         free(c->contacts[i]);
     free(c);
-}
-
-/* ---- Queries ---- */
-
-const char *member_conflict(const struct member *m)
-{
-    if (m->delegate)
-        return m->delegate->suspension;
-    return m->conflict->blocked ? m->conflict->warning.text : "";
-}
-
-const char *member_warning(const struct member *m)
-{
-    return m->delegate ? m->delegate->suspension : m->conflict->warning.text;
-}
-
-bool member_has_lost_data(const struct member *m)
-{
-    return m->conflict && has_lost_data(m->conflict);
-}
-
-bool member_peer_has_lost_data(const struct member *m, uint64_t id)
-{
-    const struct contact *p = find_contact(m->conflict, id);
-    return p && p->lost && divergence_of(p) == DIVERGENCE_NONE;
-}
-
-void member_prove_history(const struct member *m, uint64_t out[MEMBER_PROOF_MARKS])
-{
-    const struct history *h = &m->conflict->history;
-    out[0] = h->n > 0 ? h->marks[0].nonce : 0;
-    out[1] = h->n > 0 ? h->marks[h->n - 1].nonce : 0;
-    out[2] = state_level_mark(m->state).mark;
-}
-
-bool member_shares_history(const struct member *m, const uint64_t marks[MEMBER_PROOF_MARKS])
-{
-    struct lineage own;
-    describe(m->conflict, &own);
-    bool shares = own.raise != 0 && own.raise == marks[2];
-    for (size_t i = 0; i < own.history.n; i++)
-        shares = shares || own.history.marks[i].nonce == marks[0] ||
-                 own.history.marks[i].nonce == marks[1];
-    return shares;
-}
-
-bool member_has_seen(const struct member *witness, const struct member *other)
-{
-    const struct run_list *runs = &other->conflict->runs.now.own;
-    struct sighting seen = runs_sighting(&witness->conflict->runs.durable, other->id.member);
-    return seen.number != 0 && seen.nonce == runs->v[runs->n - 1].nonce;
 }

@@ -30,7 +30,8 @@ const char *member_conflict(const struct member *m);
 /* Like member_conflict, but also report a conflict that this member can tolerate because a quorum
  * shares its history. */
 const char *member_warning(const struct member *m);
-/* Return true if this member knows that it has lost data. Works after a failed member_open. */
+/* Return true if this member knows that it has lost data, or that it is a copy (clone.h). Works
+ * after a failed member_open. */
 bool member_has_lost_data(const struct member *m);
 /* Return true if member `id` has this member's history, but has lost data. It may not know that. */
 bool member_peer_has_lost_data(const struct member *m, uint64_t id);
@@ -74,6 +75,11 @@ void conflict_free(struct conflict *c);
 void conflict_applied(struct conflict *c, const struct wal_entry *e);
 void conflict_marked(struct conflict *c); /* implements consensus_options.on_mark */
 void conflict_found(struct conflict *c, uint64_t id, enum consensus_conflict kind);
+
+/* Send this member's history report to all connected peers. */
+void conflict_report(struct conflict *c);
+/* Record that another server runs as this member (clone.h), and stop as after a loss of data. */
+void conflict_stop_copy(struct conflict *c);
 
 void conflict_connected(struct conflict *c, uint64_t to, bool up);
 void conflict_accepted(struct conflict *c, uint64_t from);

@@ -21,6 +21,27 @@ struct contact {
     /* The peer's history also had a quorum, and neither history is older than the other. */
     bool rival;
     bool logged;
+    /* When the newest challenges were sent that the peer has answered (clone.h). */
+    struct {
+        uint64_t defended_ns;
+        uint64_t yielded_ns;
+    } clone;
+};
+
+enum clone_stage { CLONE_AWAITS_VERDICT, CLONE_AWAITS_CHALLENGE, CLONE_AWAITS_REPORT };
+
+/* The state of clone.c. */
+struct clone_state {
+    uint64_t opened_ns;
+    uint64_t outdated; /* the instance that has last caused a new run */
+    bool starting;
+    struct clone_wait {
+        uint64_t id;
+        enum clone_stage stage;
+        uint64_t until_ns;
+    } waits[RUNS_SEEN_MAX]; /* the peers that a starting server waits for */
+    size_t wait_n;          /* 0 until the first verdict */
+    struct timer review;
 };
 
 struct conflict {
@@ -38,7 +59,13 @@ struct conflict {
     bool isolated; /* messages from all other members are ignored */
     bool blocked;  /* the members without a conflict do not form a quorum */
     struct err warning;
+    struct clone_state clone;
 };
+
+static inline bool has_lost_data(const struct conflict *c)
+{
+    return c->runs.now.witness != 0;
+}
 
 static inline struct contact *find_contact(const struct conflict *c, uint64_t id)
 {

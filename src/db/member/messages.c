@@ -2,6 +2,7 @@
  * ones. */
 #include "core/base/compare.h"
 #include "core/base/rd.h"
+#include "db/member/clone.h"
 #include "db/member/conflict.h"
 #include "db/member/corrupt_check.h"
 #include "db/raft/message.h"
@@ -21,6 +22,13 @@ static enum rc receive_lease_times(struct member *m, uint64_t from, unsigned kin
     return lease_handover_receive(m, from, kind, body);
 }
 
+static enum rc receive_lineage(struct member *m, uint64_t from, struct slice body)
+{
+    enum rc rc = conflict_receive(m->conflict, from, body);
+    clone_review(m);
+    return rc;
+}
+
 enum rc member_receive(struct member *m, uint64_t from, struct slice message, struct err *err)
 {
     struct rd r = {.in = message};
@@ -29,7 +37,8 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     if (m->stopped[0])
         return RC_OK;
     unsigned kind = rd_u8(&r);
-    if (kind != MEMBER_MESSAGE_LINEAGE && !conflict_admits(m->conflict, from))
+    bool is_clone_check = kind == CLONE_MESSAGE_CHALLENGE || kind == CLONE_MESSAGE_ANSWER;
+    if (kind != MEMBER_MESSAGE_LINEAGE && !is_clone_check && !conflict_admits(m->conflict, from))
         return RC_OK;
     if (kind != MEMBER_MESSAGE_CONDITION)
         monitor_count_traffic(m, from, message.n, true);
@@ -38,7 +47,9 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
     if (message.n > 0 && kind < MEMBER_MESSAGE_FORWARD)
         return consensus_receive(m->consensus, from, message, err);
     if (kind == MEMBER_MESSAGE_LINEAGE)
-        rc = conflict_receive(m->conflict, from, r.in);
+        rc = receive_lineage(m, from, r.in);
+    else if (is_clone_check)
+        rc = clone_receive(m, from, kind, r.in);
     else if (kind == MEMBER_MESSAGE_CONDITION)
         rc = monitor_receive(m, from, r.in);
     else if (kind == MEMBER_MESSAGE_LOAD_TEST)
@@ -106,6 +117,7 @@ void member_accepted(struct member *m, uint64_t from)
 void member_unreachable(struct member *m, uint64_t id)
 {
     consensus_unreachable(m->consensus, id);
+    clone_note_unreachable(m, id);
 }
 
 bool member_reaches(const struct member *m, uint64_t id)

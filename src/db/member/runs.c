@@ -199,6 +199,12 @@ void runs_save(struct runs *r)
     worker_submit(r->env->workers, QUEUE_WAL, &r->job);
 }
 
+void runs_begin_another(struct runs *r)
+{
+    run_list_add(&r->now.own, (struct run){rng_u64(r->env->rng), RUN_IS_CURRENT});
+    runs_save(r);
+}
+
 enum rc runs_open(struct runs *r, struct env *env, const char *dir, uint64_t member,
                   uint64_t last_index, struct err *err)
 {

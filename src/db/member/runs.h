@@ -43,7 +43,8 @@ struct sighting {
 
 struct runs_record {
     uint64_t member;
-    /* ID of the member whose records proved that this member has lost data, or 0. */
+    /* ID of the member whose records proved that this member has lost data, or 0. The member's own
+     * ID means that this data directory is a copy (clone.h). */
     uint64_t witness;
     struct run_list own;
     size_t seen_n;
@@ -73,6 +74,9 @@ MUST_USE enum rc runs_open(struct runs *r, struct env *env, const char *dir, uin
                            uint64_t last_index, struct err *err);
 /* Write r->now in the QUEUE_WAL worker, then call on_saved. Drain that queue before freeing r. */
 void runs_save(struct runs *r);
+/* Begin and save a new run without a restart. The run that ends keeps RUN_IS_CURRENT, because peers
+ * record higher indexes for it until they learn of the new run. */
+void runs_begin_another(struct runs *r);
 
 struct sighting runs_sighting(const struct runs_record *record, uint64_t member);
 /* Replace what was last seen of member s.member with s, or forget that member if s.number is 0. */

@@ -1,0 +1,207 @@
+#include "db/member/clone.h"
+
+#include "core/base/compare.h"
+#include "core/base/rd.h"
+#include "core/base/wr.h"
+#include "db/member/conflict.h"
+#include "db/member/conflict_inner.h"
+#include "db/member/inner.h"
+
+static uint64_t after_ms(uint64_t ns, unsigned ms)
+{
+    return ns + ms * (uint64_t)NS_PER_MS;
+}
+
+/* ---- The member that receives a hello ---- */
+
+/* A running server cannot be waiting to return if this member has never seen one. */
+static bool awaits_running_server(const struct conflict *c, const struct clone_hello *hello)
+{
+    return hello->starting && runs_sighting(&c->runs.now, hello->from).number != 0 &&
+           env_now_ns(c->member->env) < after_ms(c->clone.opened_ns, CLONE_RETURN_MS);
+}
+
+/* The same instance opens a second connection only after it has given up the first, for example
+ * because its NAT has changed its address. */
+static bool is_silent(const struct clone_hello *hello, const struct clone_connection *first,
+                      uint64_t now_ns)
+{
+    unsigned silent_ms = hello->instance == first->instance ? CLONE_ANSWER_MS : CLONE_SILENT_MS;
+    return now_ns >= after_ms(hello->arrived_ns, CLONE_ANSWER_MS) &&
+           now_ns >= after_ms(first->heard_ns, silent_ms);
+}
+
+/* The challenge carries this member's clock, so that an answer counts only for older hellos. */
+static void challenge(struct member *m, const struct clone_hello *hello)
+{
+    AUTO(buf_fini) struct buf message = {0};
+    buf_append_u8(&message, CLONE_MESSAGE_CHALLENGE);
+    buf_append_u64(&message, env_now_ns(m->env));
+    buf_append_u64(&message, hello->instance);
+    /* If it cannot be sent now, the next check repeats it. */
+    (void)m->opt.send_back(m->opt.arg, hello->from, buf_slice(&message));
+}
+
+enum clone_verdict clone_check(struct member *m, const struct clone_hello *hello,
+                               const struct clone_connection *first)
+{
+    struct contact *p = find_contact(m->conflict, hello->from);
+    if (p && p->clone.defended_ns >= hello->arrived_ns)
+        return CLONE_IS_COPY;
+    if (awaits_running_server(m->conflict, hello))
+        return CLONE_POSTPONED;
+    bool has_yielded = p && p->clone.yielded_ns >= hello->arrived_ns;
+    if (!first || has_yielded || is_silent(hello, first, env_now_ns(m->env)))
+        return CLONE_ACCEPTED;
+    challenge(m, hello);
+    return CLONE_POSTPONED;
+}
+
+/* A server that has lost data must not stop the one that has the data. */
+static enum rc take_answer(struct member *m, uint64_t from, struct slice body)
+{
+    struct contact *p = find_contact(m->conflict, from);
+    struct rd r = {.in = body};
+    uint64_t sent_ns = rd_u64(&r);
+    unsigned yields = rd_u8(&r);
+    if (rd_done(&r) != RC_OK || yields > 1 || sent_ns > env_now_ns(m->env))
+        return RC_MALFORMED;
+    if (p && (yields || p->lost))
+        p->clone.yielded_ns = sent_ns;
+    else if (p)
+        p->clone.defended_ns = sent_ns;
+    return RC_OK;
+}
+
+/* ---- A starting server ---- */
+
+static struct clone_wait *find_wait(struct clone_state *s, uint64_t id)
+{
+    for (size_t i = 0; i < s->wait_n; i++)
+        if (s->waits[i].id == id)
+            return &s->waits[i];
+    return NULL;
+}
+
+static void wait_for(struct member *m, uint64_t id, enum clone_stage stage, unsigned ms)
+{
+    struct clone_state *s = &m->conflict->clone;
+    struct clone_wait *w = find_wait(s, id);
+    if (!w && s->wait_n < ARRAY_LEN(s->waits))
+        w = &s->waits[s->wait_n++];
+    if (w)
+        *w = (struct clone_wait){id, stage, after_ms(env_now_ns(m->env), ms)};
+}
+
+/* The waiting begins with the first verdict, because the network may come up long after the
+ * server has started. */
+static void wait_for_all(struct member *m)
+{
+    const struct members *ms = state_members(m->state);
+    for (size_t i = 0; i < ms->n; i++)
+        if (ms->v[i]->m.id != m->id.member)
+            wait_for(m, ms->v[i]->m.id, CLONE_AWAITS_VERDICT, CLONE_ANSWER_MS);
+    for (size_t i = 0; i < m->conflict->runs.now.seen_n; i++) /* a repair has no member list */
+        wait_for(m, m->conflict->runs.now.seen[i].member, CLONE_AWAITS_VERDICT, CLONE_ANSWER_MS);
+}
+
+void clone_review(struct member *m)
+{
+    struct conflict *c = m->conflict;
+    struct clone_state *s = &c->clone;
+    uint64_t until_ns = 0;
+    if (!s->starting || s->wait_n == 0 || has_lost_data(c))
+        return;
+    for (const struct clone_wait *w = s->waits; w < s->waits + s->wait_n; w++) {
+        const struct contact *p = find_contact(c, w->id);
+        if (w->stage != CLONE_AWAITS_REPORT || !p || !p->reported)
+            until_ns = max_u64(until_ns, w->until_ns);
+    }
+    if (until_ns > env_now_ns(m->env)) {
+        env_after(m->env, &s->review, until_ns - env_now_ns(m->env));
+        return;
+    }
+    s->starting = false;
+    conflict_report(c);
+}
+
+static void on_review(struct timer *t)
+{
+    clone_review(CONTAINER_OF(t, struct conflict, clone.review)->member);
+}
+
+void clone_begin(struct member *m)
+{
+    m->conflict->clone.starting = true;
+    m->conflict->clone.review.fire = on_review;
+}
+
+bool clone_is_starting(const struct member *m)
+{
+    return m->conflict->clone.starting;
+}
+
+bool clone_note_verdict(struct member *m, uint64_t peer, enum clone_verdict verdict)
+{
+    struct clone_state *s = &m->conflict->clone;
+    bool is_first = s->wait_n == 0;
+    if (verdict == CLONE_IS_COPY)
+        conflict_stop_copy(m->conflict);
+    if (verdict == CLONE_IS_COPY || !s->starting)
+        return false;
+    if (is_first)
+        wait_for_all(m);
+    const struct clone_wait *w = find_wait(s, peer);
+    if (verdict == CLONE_POSTPONED)
+        wait_for(m, peer, CLONE_AWAITS_CHALLENGE, CLONE_SILENT_MS);
+    else if (!w || w->stage != CLONE_AWAITS_REPORT) /* a link that keeps breaking gets no more */
+        wait_for(m, peer, CLONE_AWAITS_REPORT, CLONE_ANSWER_MS);
+    clone_review(m);
+    return is_first;
+}
+
+void clone_note_unreachable(struct member *m, uint64_t peer)
+{
+    struct clone_wait *w = find_wait(&m->conflict->clone, peer);
+    if (!w || w->stage != CLONE_AWAITS_VERDICT)
+        return;
+    w->until_ns = 0;
+    clone_review(m);
+}
+
+/* ---- The challenged server ---- */
+
+/* Challenges are repeated, and the list of runs is short, so add one run for each newcomer. */
+static void outdate_copy(struct conflict *c, uint64_t instance)
+{
+    if (instance != c->clone.outdated)
+        runs_begin_another(&c->runs);
+    c->clone.outdated = instance;
+}
+
+static enum rc take_challenge(struct member *m, uint64_t from, struct slice body)
+{
+    AUTO(buf_fini) struct buf answer = {0};
+    struct conflict *c = m->conflict;
+    bool yields = c->clone.starting || has_lost_data(c);
+    struct rd r = {.in = body};
+    uint64_t sent_ns = rd_u64(&r);
+    uint64_t newcomer = rd_u64(&r);
+    if (rd_done(&r) != RC_OK)
+        return RC_MALFORMED;
+    buf_append_u8(&answer, CLONE_MESSAGE_ANSWER);
+    buf_append_u64(&answer, sent_ns);
+    buf_append_u8(&answer, yields);
+    consensus_send(m->consensus, from, buf_slice(&answer));
+    if (yields) /* that member will accept the other server instead */
+        (void)clone_note_verdict(m, from, CLONE_POSTPONED);
+    else
+        outdate_copy(c, newcomer);
+    return RC_OK;
+}
+
+enum rc clone_receive(struct member *m, uint64_t from, unsigned kind, struct slice body)
+{
+    return kind == CLONE_MESSAGE_CHALLENGE ? take_challenge(m, from, body)
+                                           : take_answer(m, from, body);
+}
