@@ -200,6 +200,11 @@ static void add(struct cluster_result *sum, const struct cluster_result *r)
     sum->rebuilds += r->rebuilds;
     sum->refused_starts += r->refused_starts;
     sum->conflicts += r->conflicts;
+    sum->outbound_runs += r->outbound_runs;
+    sum->new_addresses += r->new_addresses;
+    sum->copies += r->copies;
+    sum->refused_copies += r->refused_copies;
+    sum->undetectable_copies += r->undetectable_copies;
     sum->messages += r->messages;
     sum->sim_ns += r->sim_ns;
 }
@@ -300,6 +305,10 @@ int main(int argc, char **argv)
            sum.damages[DAMAGE_ROW], sum.damages[DAMAGE_MISSING], sum.damages[DAMAGE_WAL],
            sum.damages[DAMAGE_REPAIR], sum.damaged_leaders, sum.repairs, sum.rebuilds);
     print_lease_checks(&sum);
+    printf("runs with outbound members %" PRIu64 ", new NAT addresses %" PRIu64 ", copies %" PRIu64
+           ", refusals of copies %" PRIu64 ", undetectable copies %" PRIu64 "\n",
+           sum.outbound_runs, sum.new_addresses, sum.copies, sum.refused_copies,
+           sum.undetectable_copies);
     printf("%.1f s of CPU, %.0f times real time\n", cpu_seconds(),
            (o.once ? 1 : 2) * (double)sum.sim_ns / 1e9 / cpu_seconds());
     printf("%" PRIu64 " passed, %" PRIu64 " failed\n", s - o.first - failed, failed);

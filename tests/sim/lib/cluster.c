@@ -160,7 +160,8 @@ void cluster_end_turns(struct cluster *c)
                 net_pump(s);
             continue;
         }
-        operator_watch(s);
+        if (!s->is_copy)
+            operator_watch(s);
         admission_check(s);
         note_leader(s);
         note_term(s);

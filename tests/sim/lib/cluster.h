@@ -28,6 +28,8 @@
  * - No request is authorized against a state from before the member joined
  *   (cluster_admission.c).
  * - Only a member that was removed is told that it was removed.
+ * - All of this also holds with outbound members (cluster_layout.c), whose NATs change their
+ *   addresses, and while copies of them start (cluster_clones.c).
  *
  * At the end the faults stop, but the largest possible minority of voting members stays down.
  * Within CLUSTER_HEAL_S seconds, each remaining member must accept a write and serve a read. Then
@@ -121,6 +123,11 @@ struct cluster_result {
     uint64_t conflicts;      /* pairs of members that reported different histories */
     /* times that a started member served only local reads, without a leader */
     uint64_t local_servers;
+    uint64_t outbound_runs;
+    uint64_t new_addresses;       /* of a NAT */
+    uint64_t copies;              /* of outbound members */
+    uint64_t refused_copies;      /* starts of copies that ended with a challenge */
+    uint64_t undetectable_copies; /* the case that SECURITY.md states */
     uint64_t messages;
     uint64_t bytes; /* total size of the messages */
     uint64_t sim_ns;

@@ -20,7 +20,7 @@ static bool has_place(struct cluster *c)
     return n < CLUSTER_MEMBERS_MAX && c->checker.roster.n + 1 < ROSTER_MAX;
 }
 
-/* Some member; 0: there is none of that role. */
+/* Return a random member with that role, or 0 if there is none or the choice is the hub. */
 static uint64_t pick_member(struct cluster *c, enum roster_role role)
 {
     const struct roster *r = &c->checker.roster;
@@ -28,7 +28,7 @@ static uint64_t pick_member(struct cluster *c, enum roster_role role)
     size_t skip = n > 0 ? (size_t)rng_below(&c->rng, n) : 0;
     for (size_t i = 0; i < r->n; i++)
         if (r->v[i].role == role && skip-- == 0)
-            return r->v[i].id;
+            return r->v[i].id == c->layout.hub ? 0 : r->v[i].id;
     return 0;
 }
 
@@ -63,7 +63,8 @@ bool admin_can_lose(struct site *s)
 {
     struct cluster *c = s->c;
     return c->errand.field == 0 && damage_count(c) == 0 && voters(c) >= 3 &&
-           roster_has(&c->checker.roster, s->links.id) && is_settled(c);
+           s->links.id != c->layout.hub && roster_has(&c->checker.roster, s->links.id) &&
+           is_settled(c);
 }
 
 void admin_remove(struct cluster *c, uint64_t id)
@@ -163,6 +164,7 @@ static void settle(struct cluster *c, uint64_t id)
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)
         if (!(c->existing >> i & 1)) {
             site_make(&c->sites[i], id, NULL, true);
+            layout_place(&c->sites[i]);
             return;
         }
     cluster_fail(c, "there is no machine for another member");

@@ -33,7 +33,8 @@ static bool can_avoid_link(struct cluster *c, const struct site *a, const struct
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
         if (levels_protocol(s) < CONDITION_PROTOCOL)
             return false;
-    return c->voter_n >= 3 && is_voter(a) && is_voter(b);
+    return c->voter_n >= 3 && is_voter(a) && is_voter(b) &&
+           (!c->layout.has_outbound || layout_can_serve(c, 0, a, b));
 }
 
 static struct tcp_link make_bad_link(struct cluster *c)

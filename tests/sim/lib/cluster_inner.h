@@ -5,6 +5,8 @@
  * cluster_life.c      executes the server's lifecycle
  * cluster_site.c      opens, closes and observes a member
  * cluster_net.c       connections between members
+ * cluster_layout.c    outbound members, and the links that exist
+ * cluster_clones.c    starts copies of outbound members
  * cluster_clients.c   client requests
  * cluster_renewals.c  renews leases, and checks the renewals
  * cluster_deadlines.c checks the leader's deadlines of leases
@@ -63,6 +65,12 @@ struct pipe {
     struct tcp back; /* on the link of the opposite pipe, but not behind that pipe's bytes */
     struct frames back_in;
     uint64_t fault_ns; /* when the connection was last lost, or its link was changed */
+    bool silent;       /* nothing arrives any more, and the sender notices that at due_ns */
+    /* If the sender is outbound: */
+    uint64_t hello_ns; /* when the postponed hello arrived, or 0 */
+    bool held;         /* the receiver has not noticed an end of the last connection */
+    uint64_t instance; /* of that connection */
+    uint64_t heard_ns;
 };
 
 /* A simulated machine, which runs at most one member. */
@@ -118,6 +126,12 @@ struct site {
         uint64_t
             latest_start; /* last entry applied by any member before this member's latest start */
     } admission;
+    unsigned lan; /* of an outbound member; 0 for a reachable one */
+    bool is_copy; /* another site has the same member ID; a copy also counts as `lost` */
+    uint64_t opened_ns;
+    uint64_t verdict_ns; /* the first answer to a hello since then, or 0 */
+    uint64_t told_ns;    /* when it was last told that it is a copy */
+    struct site *told_by;
     const char *name;
     char address[32];
     struct node_links links; /* links.id is the member's ID */
@@ -272,6 +286,11 @@ struct cluster {
     uint64_t voters[CLUSTER_MEMBERS_MAX];
     size_t voter_n;
     struct errand errand;
+    struct layout {
+        struct rng rng;
+        bool has_outbound;
+        uint64_t hub; /* a member ID, or 0 */
+    } layout;
     struct levels {
         struct rng rng;
         bool mixed; /* members run different releases */
@@ -327,7 +346,7 @@ void site_close(struct site *s, bool power_loss);
 void site_free(struct site *s); /* destroys the member and its disk */
 /* Randomly schedule a power loss during the member's next start. */
 void site_endanger_start(struct site *s);
-struct site *site_of(struct cluster *c, uint64_t member); /* NULL if there is no such member */
+struct site *site_of(struct cluster *c, uint64_t member); /* never a copy; may be NULL */
 
 static inline bool site_is_still(const struct site *s)
 {
@@ -368,7 +387,22 @@ void net_cut(struct cluster *c, size_t from, size_t to, bool cut);
 void net_set_link(struct site *from, const struct site *to, struct tcp_link link);
 /* Return true if the connection has been up since since_ns, on a link without faults. */
 bool net_is_perfect(const struct site *from, const struct site *to, uint64_t since_ns);
+/* The NAT of an outbound member changes its address: connections that leave its LAN go silent. */
+void net_change_address(struct site *s);
+void net_silence(struct site *s); /* call before net_down if the other members notice nothing */
 void net_free(struct cluster *c);
+
+/* Defined in cluster_layout.c. */
+void layout_begin(struct cluster *c); /* decides whether the run has outbound members */
+void layout_found(struct cluster *c); /* places the founding members */
+void layout_place(struct site *s);    /* places a member that joins */
+bool layout_has_link(const struct site *a, const struct site *b);
+/* Return true if a voter has links to all other members, without the sites in the bit set `down`
+ * and the link between a and b, which may be NULL. */
+bool layout_can_serve(struct cluster *c, unsigned down, const struct site *a, const struct site *b);
+
+/* Defined in cluster_clones.c. */
+void clones_run(struct cluster *c);
 
 /* Defined in cluster_clients.c. */
 void clients_step(struct cluster *c);

@@ -16,6 +16,8 @@ void site_receive_snapshot(struct site *s)
     s->fetch_ns = s->schedule.hung_until_ns > s->c->now_ns ? s->schedule.hung_until_ns : 0;
     if (s->fetch_ns != 0 || !from || !from->up || state_flushed(from->node.state) < s->fetch_index)
         return;
+    if (!layout_has_link(s, from))
+        return;
     if (from->damage.row.view && !bit_flip_verify(from->storage))
         from->busy = true;
     else

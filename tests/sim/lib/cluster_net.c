@@ -1,10 +1,12 @@
 #include "core/base/compare.h"
+#include "db/member/clone.h"
 #include "db/raft/message.h"
 #include "db/state/members.h"
 #include "sim/lib/cluster_inner.h"
 
 #define EMIT_BYTES   4096u
 #define DELAY_NS_MIN 50000u
+#define SILENT_MS    5000u /* a sender notices a silent connection within the second after this */
 #define FRAME_MAX    ((1u << 20) + (32u << 10)) /* entries are split at a MiB (R10) */
 
 static void forget_bytes(struct pipe *p)
@@ -27,9 +29,25 @@ static struct pipe *pipe_of(struct cluster *c, size_t from, size_t to)
 void net_wake(void *arg, uint64_t to)
 {
     struct site *s = arg;
-    const struct site *other = site_of(s->c, to);
-    if (other)
-        pipe_of(s->c, s->at, other->at)->woken = true;
+    for (const struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o))
+        if (o->links.id == to)
+            pipe_of(s->c, s->at, o->at)->woken = true;
+}
+
+/* Return the site from which s has accepted a connection of that member, as far as s knows. */
+static struct site *find_caller(const struct site *s, uint64_t id)
+{
+    for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
+        const struct pipe *p = pipe_of(s->c, o->at, s->at);
+        if (o->links.id == id && (p->up || p->held))
+            return o;
+    }
+    return NULL;
+}
+
+static bool is_called_back(const struct site *from, const struct site *to)
+{
+    return from->lan == 0 && to->lan != 0;
 }
 
 static uint64_t pick_delay_ns(struct cluster *c)
@@ -53,6 +71,8 @@ static void send(struct site *s, const struct site *to, struct slice bytes)
     p->bytes += bytes.n;
     p->out.max = SIZE_MAX;
     while (bytes.n > 0 && frames_next(&p->out, &bytes, &message) == RC_OK) {
+        if (s->is_copy && message.p[0] <= MESSAGE_VOTED && message.p[0] != MESSAGE_VOTE)
+            cluster_fail(c, "a starting copy sends a Raft message of kind %u", message.p[0]);
         durable_sent(s, message);
         levels_sent(s, to, message);
     }
@@ -63,7 +83,7 @@ bool net_send_back(void *arg, uint64_t to, struct slice message)
     AUTO(buf_fini) struct buf frame = {0};
     struct site *s = arg;
     struct cluster *c = s->c;
-    const struct site *other = site_of(c, to);
+    const struct site *other = find_caller(s, to);
     if (!other || !pipe_of(c, other->at, s->at)->up)
         return false;
     size_t begun = frame_begin(&frame);
@@ -76,18 +96,27 @@ bool net_send_back(void *arg, uint64_t to, struct slice message)
     return true;
 }
 
-static void lose(struct cluster *c, size_t from, size_t to)
+static void lose_one(struct cluster *c, size_t from, size_t to)
 {
     struct pipe *p = pipe_of(c, from, to);
     struct site *s = &c->sites[from];
     bool was = p->up;
-    p->up = p->refused = false;
+    p->held = p->held && (!was || p->cut || p->silent);
+    p->up = p->refused = p->silent = false;
+    p->hello_ns = 0;
     p->fault_ns = c->now_ns;
     p->due_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.reconnect_ms);
     forget_bytes(p);
     s->busy = true;
     if (was && s->up)
         member_connected(s->node.member, c->sites[to].links.id, false);
+}
+
+static void lose(struct cluster *c, size_t from, size_t to)
+{
+    if (pipe_of(c, from, to)->up && is_called_back(&c->sites[to], &c->sites[from]))
+        lose_one(c, to, from);
+    lose_one(c, from, to);
 }
 
 /* With whom a member wants to be connected: as server/peer/peers.c. */
@@ -107,7 +136,9 @@ static void look_who_is_there(struct site *s)
         bool guest = !left && (s->guests >> o->at & 1);
         bool known =
             members_find(ms, o->links.id) || consensus_has_server(s->node.consensus, o->links.id);
-        if (o != s && (known || guest))
+        /* Nobody can dial an outbound member, so it needs addresses before it has a list. */
+        known = known || (s->lan != 0 && ms->n == 0 && o->lan == 0);
+        if (o->links.id != s->links.id && (known || guest))
             s->known |= 1u << o->at;
         else if (pipe_of(s->c, s->at, o->at)->up)
             lose(s->c, s->at, o->at);
@@ -137,6 +168,8 @@ static void end_stall(struct site *s)
 
 void net_pump(struct site *s)
 {
+    if (s->is_copy && !clone_is_starting(s->node.member)) /* cluster_clones.c destroys it */
+        return;
     look_who_is_there(s);
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         struct pipe *p = pipe_of(s->c, s->at, o->at);
@@ -191,6 +224,7 @@ static void deliver(struct cluster *c, size_t from, size_t to)
     struct slice message;
     enum rc rc = RC_OK;
     p->in.max = FRAME_MAX;
+    p->heard_ns = c->now_ns;
     s->busy = true;
     while (s->up && !s->node.stopped && (rc = frames_next(&p->in, &in, &message)) == RC_OK)
         receive(s, &c->sites[from], message);
@@ -222,6 +256,7 @@ void net_down(struct site *s)
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++) {
         lose(s->c, s->at, i);
         lose(s->c, i, s->at);
+        pipe_of(s->c, i, s->at)->held = false;
     }
 }
 
@@ -243,6 +278,8 @@ void net_refuse(struct site *from, struct site *to)
 void net_cut(struct cluster *c, size_t from, size_t to, bool cut)
 {
     struct pipe *p = pipe_of(c, from, to);
+    if (cut)
+        p->hello_ns = pipe_of(c, to, from)->hello_ns = 0;
     if (p->up && cut && !p->cut)
         p->due_ns =
             c->now_ns + 500 * (uint64_t)NS_PER_MS + odds_within_ms(&c->rng, c->odds.cut_noticed_ms);
@@ -266,7 +303,34 @@ void net_set_link(struct site *from, const struct site *to, struct tcp_link link
 bool net_is_perfect(const struct site *from, const struct site *to, uint64_t since_ns)
 {
     const struct pipe *p = pipe_of(from->c, from->at, to->at);
-    return p->up && !p->cut && p->fault_ns < since_ns && tcp_link_is_perfect(&p->tcp.link);
+    return p->up && !p->cut && !p->silent && p->fault_ns < since_ns &&
+           tcp_link_is_perfect(&p->tcp.link);
+}
+
+static void silence(struct cluster *c, struct pipe *p)
+{
+    if (!p->up || p->silent)
+        return;
+    p->silent = true;
+    p->fault_ns = c->now_ns;
+    p->due_ns = c->now_ns + SILENT_MS * (uint64_t)NS_PER_MS + rng_below(&c->layout.rng, NS_PER_S);
+}
+
+void net_change_address(struct site *s)
+{
+    struct cluster *c = s->c;
+    cluster_say(c, "the NAT of LAN %u changes its address", s->lan);
+    c->out->new_addresses++;
+    for (struct site *a = site_after(c, NULL); a; a = site_after(c, a))
+        for (struct site *b = site_after(c, NULL); b; b = site_after(c, b))
+            if ((a->lan == s->lan) != (b->lan == s->lan))
+                silence(c, pipe_of(c, a->at, b->at));
+}
+
+void net_silence(struct site *s)
+{
+    for (size_t i = 0; i < CLUSTER_MEMBERS_MAX && s->lan != 0; i++)
+        silence(s->c, pipe_of(s->c, s->at, i));
 }
 
 void net_storm(struct cluster *c)
@@ -284,10 +348,39 @@ static bool may_connect(const struct site *from, const struct site *to)
            !site_is_still(to) && !from->node.stopped && !to->node.stopped;
 }
 
+/* Return true if dialling this site fails at once. A member is connected to only one of the sites
+ * that have the same ID. */
+static bool lacks_route(const struct site *from, const struct site *to)
+{
+    struct cluster *c = from->c;
+    if (to->lan == 0)
+        return false;
+    for (const struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+        if (o != to && o->links.id == to->links.id &&
+            (pipe_of(c, from->at, o->at)->up || pipe_of(c, o->at, from->at)->up))
+            return true;
+    const struct pipe *p = pipe_of(c, to->at, from->at);
+    if (is_called_back(from, to) || to->is_copy)
+        return !p->up || p->silent || p->cut;
+    return !layout_has_link(from, to);
+}
+
+static uint64_t connect_due(const struct site *from, const struct site *to)
+{
+    const struct pipe *p = pipe_of(from->c, from->at, to->at);
+    if (lacks_route(from, to))
+        return (from->known >> to->at & 1) && !site_is_still(from) && !from->node.stopped
+                   ? p->due_ns
+                   : UINT64_MAX;
+    bool is_unanswered = from->lan != 0 && pipe_of(from->c, to->at, from->at)->cut;
+    return !p->cut && !is_unanswered && may_connect(from, to) ? p->due_ns : UINT64_MAX;
+}
+
 static uint64_t back_due(const struct site *from, const struct site *to)
 {
     uint64_t due = tcp_due_ns(&pipe_of(from->c, from->at, to->at)->back);
-    if (due == UINT64_MAX || pipe_of(from->c, to->at, from->at)->cut)
+    if (due == UINT64_MAX || pipe_of(from->c, to->at, from->at)->cut ||
+        pipe_of(from->c, from->at, to->at)->silent)
         return UINT64_MAX;
     return site_is_still(from) ? max_u64(due, from->still_until_ns + 1) : due;
 }
@@ -298,8 +391,8 @@ static uint64_t forward_due(const struct site *from, const struct site *to)
     if (p->refused)
         return site_is_still(from) || from->node.stopped ? UINT64_MAX : p->due_ns;
     if (!p->up)
-        return !p->cut && may_connect(from, to) ? p->due_ns : UINT64_MAX;
-    if (p->cut)
+        return connect_due(from, to);
+    if (p->cut || p->silent)
         return p->due_ns;
     if (is_stalled(to) && consensus_is_leader(from->node.consensus))
         return UINT64_MAX;
@@ -316,7 +409,7 @@ static uint64_t pipe_due(const struct site *from, const struct site *to)
 
 static bool is_idle(const struct pipe *p)
 {
-    return p->up && !p->cut && p->tcp.n == 0 && p->back.n == 0;
+    return p->up && !p->cut && !p->silent && p->tcp.n == 0 && p->back.n == 0;
 }
 
 uint64_t net_due(struct cluster *c, struct pipe **which)
@@ -336,6 +429,74 @@ uint64_t net_due(struct cluster *c, struct pipe **which)
     return due;
 }
 
+/* Close a connection because the receiver accepts another one. That is no fault of the link. */
+static void replace(struct site *from, struct site *to)
+{
+    struct pipe *p = pipe_of(from->c, from->at, to->at);
+    struct pipe *q = pipe_of(from->c, to->at, from->at);
+    uint64_t fault_ns[] = {p->fault_ns, q->fault_ns};
+    if (p->up)
+        net_lose(from, to);
+    if (q->up)
+        net_lose(to, from);
+    p->held = false;
+    p->fault_ns = fault_ns[0];
+    q->fault_ns = fault_ns[1];
+}
+
+static void hurry(struct site *from, const struct site *to)
+{
+    struct pipe *p = pipe_of(from->c, from->at, to->at);
+    if (!p->up && p->hello_ns == 0)
+        p->due_ns = from->c->now_ns + pick_delay_ns(from->c);
+}
+
+static void tell_verdict(struct site *from, struct site *to, enum clone_verdict verdict)
+{
+    struct cluster *c = from->c;
+    if (from->verdict_ns == 0)
+        from->verdict_ns = c->now_ns;
+    if (verdict == CLONE_IS_COPY) {
+        cluster_say(c, "member %zu tells member %zu that it is a copy", to->at, from->at);
+        if (!from->is_copy)
+            cluster_fail(c, "member %zu is taken for a copy", from->at);
+        from->told_ns = c->now_ns;
+        from->told_by = to;
+    }
+    if (clone_note_verdict(from->node.member, to->links.id, verdict))
+        for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+            if (o != to)
+                hurry(from, o);
+}
+
+/* Check the hello of an outbound member, as server/peer does. Returns true if it is accepted. */
+static bool check_hello(struct site *from, struct site *to)
+{
+    struct cluster *c = from->c;
+    struct pipe *p = pipe_of(c, from->at, to->at);
+    struct site *caller = find_caller(to, from->links.id);
+    const struct pipe *held = caller ? pipe_of(c, caller->at, to->at) : p;
+    const struct clone_connection first = {held->instance, held->heard_ns};
+    const struct clone_hello hello = {.from = from->links.id,
+                                      .instance = from->opened_ns * CLUSTER_MEMBERS_MAX + from->at,
+                                      .starting = clone_is_starting(from->node.member),
+                                      .arrived_ns = p->hello_ns ? p->hello_ns : c->now_ns};
+    enum clone_verdict verdict = clone_check(to->node.member, &hello, caller ? &first : NULL);
+    from->busy = to->busy = true;
+    p->hello_ns = verdict == CLONE_POSTPONED ? hello.arrived_ns : 0;
+    p->due_ns = c->now_ns + (p->hello_ns ? CLONE_CHECK_MS * (uint64_t)NS_PER_MS : NS_PER_S);
+    tell_verdict(from, to, verdict);
+    if (verdict != CLONE_ACCEPTED)
+        return false;
+    if (caller)
+        replace(caller, to);
+    p->held = true;
+    p->instance = hello.instance;
+    p->heard_ns = c->now_ns;
+    hurry(to, from);
+    return true;
+}
+
 /* As server/peer/receiver.c: who was removed is told so, and ends for good. */
 static void connect(struct site *from, struct site *to)
 {
@@ -344,7 +505,7 @@ static void connect(struct site *from, struct site *to)
         site_leave(from);
         return;
     }
-    if (!levels_greet(from, to))
+    if (!levels_greet(from, to) || (from->lan != 0 && !check_hello(from, to)))
         return;
     to->guests |= 1u << from->at;
     to->known_seen = UINT64_MAX;
@@ -358,6 +519,15 @@ static void refuse(struct site *from, const struct site *to)
 {
     net_lose(from, to);
     member_unreachable(from->node.member, to->links.id);
+}
+
+static void fail_dial(struct site *from, const struct site *to)
+{
+    struct cluster *c = from->c;
+    pipe_of(c, from->at, to->at)->due_ns = c->now_ns + 1 + rng_below(&c->layout.rng, NS_PER_S);
+    from->busy = true;
+    if (!to->is_copy && !find_caller(from, to->links.id))
+        member_unreachable(from->node.member, to->links.id);
 }
 
 static void resume_sending(struct site *from, size_t to)
@@ -375,12 +545,14 @@ void net_step(struct cluster *c, const struct pipe *p)
         deliver_back(c, from, to);
     else if (p->refused)
         refuse(&c->sites[from], &c->sites[to]);
-    else if (p->up && p->cut)
+    else if (p->up && (p->cut || p->silent))
         lose(c, from, to);
     else if (p->writable_ns != 0 && p->writable_ns <= c->now_ns)
         resume_sending(&c->sites[from], to);
     else if (p->up)
         deliver(c, from, to);
+    else if (lacks_route(&c->sites[from], &c->sites[to]))
+        fail_dial(&c->sites[from], &c->sites[to]);
     else
         connect(&c->sites[from], &c->sites[to]);
 }

@@ -123,6 +123,7 @@ void cluster_restore(struct site *from)
     forget_log(c);
     for (size_t i = 0; i < n; i++)
         add_member(&c->sites[i], backup);
+    layout_found(c);
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s)) {
         storage_close(s->storage);
         s->storage = map_storage_copy(backup);

@@ -1,5 +1,5 @@
 /* cluster_run - the phases of one run: fault injection, recovery, one lasting fault, planned
- * transfers, the operator's mistakes, and equal members. */
+ * transfers, copies of outbound members, the operator's mistakes, and equal members. */
 #include "core/base/compare.h"
 #include "db/member/monitor.h"
 #include "sim/lib/cluster_inner.h"
@@ -177,6 +177,7 @@ static void begin(struct cluster *c)
     c->client_ns = c->admin_ns = c->now_ns;
     c->trouble_ns = c->now_ns + 3 * (uint64_t)NS_PER_S;
     levels_begin(c);
+    layout_begin(c);
     c->limited = c->opt.limits && !c->levels.mixed;
     if (kind == 0) { /* one that was always alone, and grows */
         c->changes = true;
@@ -184,6 +185,7 @@ static void begin(struct cluster *c)
     } else {
         cluster_bootstrap(c, kind == 2 ? 5 : 3);
     }
+    layout_found(c);
 }
 
 static void describe(const struct site *s)
@@ -217,6 +219,10 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     heal(c, EVERYTHING);
     transfer_repeatedly(c);
     heal(c, EVERYTHING);
+    if (c->layout.has_outbound && c->voter_n >= 3) {
+        clones_run(c);
+        heal(c, EVERYTHING);
+    }
     if (rng_chance(&c->rng, c->odds.mistakes_ppm))
         mistakes_run(c);
     for (struct site *s = site_after(c, NULL); s && out->failed; s = site_after(c, s))

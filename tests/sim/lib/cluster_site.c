@@ -1,4 +1,5 @@
 #include "core/base/mem.h"
+#include "db/member/clone.h"
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 
@@ -8,7 +9,7 @@
 struct site *site_of(struct cluster *c, uint64_t member)
 {
     for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
-        if (s->links.id == member)
+        if (s->links.id == member && !s->is_copy)
             return s;
     return NULL;
 }
@@ -130,9 +131,11 @@ void site_close(struct site *s, bool power_loss)
     cluster_trace(c, 5, s->at);
     durable_note(s);
     c->out->power_losses_ahead += power_loss && state_applied(s->node.state) > s->durable.index;
+    if (power_loss)
+        net_silence(s);
     end(s);
     for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-        if (o->up && !power_loss) /* its kernel still answers */
+        if (o->up && !power_loss && !s->is_copy) /* its kernel still answers */
             net_refuse(o, s);
     lose_disk(s, power_loss);
     operator_note_stop(s);
@@ -210,7 +213,11 @@ unsigned site_open(struct site *s)
         return explain_failure(s, rc, &err);
     if (s->process->reconciles)
         c->manager->opened(s);
+    if (s->lan != 0)
+        clone_begin(s->node.member);
     s->up = true;
+    s->opened_ns = c->now_ns;
+    s->verdict_ns = 0;
     s->alone = s->alone && (s->node.stopped || sim_disk_dead(s->disk));
     s->known_seen = UINT64_MAX;
     s->before = (struct consensus_view){0};
@@ -241,6 +248,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
         c->sites[i].known &= ~(1u << s->at);
         c->sites[i].guests &= ~(1u << s->at);
         c->sites[i].known_seen = UINT64_MAX;
+        c->pipes[s->at][i].held = false;
     }
     *s = (struct site){.c = c, .at = s->at, .name = "member", .process = &s->own_process};
     c->existing |= 1u << s->at;

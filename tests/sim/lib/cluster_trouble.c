@@ -127,7 +127,7 @@ static void fill(struct site *s)
 static void lose_majority(struct cluster *c, struct site *s)
 {
     const struct roster_row *row = roster_lookup(&c->checker.roster, s->links.id);
-    if (!s->up || s->node.stopped || !row || row->role != ROSTER_VOTER ||
+    if (!s->up || s->node.stopped || s->lan != 0 || !row || row->role != ROSTER_VOTER ||
         state_applied(s->node.state) != c->checker.applied || durable_index(s) < c->checker.applied)
         return;
     cluster_say(c, "all are gone but member %zu, which is forced to go on", s->at);
@@ -138,6 +138,7 @@ static void lose_majority(struct cluster *c, struct site *s)
     c->deadlines = (struct deadlines){0};
     site_stop(s, false);
     s->alone = true;
+    c->layout.hub = c->layout.has_outbound ? s->links.id : 0;
     c->out->forced++;
 }
 
@@ -303,7 +304,10 @@ void trouble_step(struct cluster *c)
     if (!s || s->lost || damage_inject(s))
         return;
     s->busy = true;
-    inject(c, s, (enum fault)odds_choose(&c->rng, weights, FAULTS));
+    if (s->lan != 0 && rng_chance(&c->layout.rng, o->new_address_ppm))
+        net_change_address(s);
+    else
+        inject(c, s, (enum fault)odds_choose(&c->rng, weights, FAULTS));
 }
 
 /* The leader loses power, and only the witness has heard its last words. */
@@ -353,8 +357,12 @@ void trouble_end(struct cluster *c)
 void trouble_strand_minority(struct cluster *c)
 {
     size_t first = (size_t)rng_below(&c->rng, c->voter_n);
+    unsigned down = 0;
     for (size_t i = 0; i < (c->voter_n - 1) / 2; i++) {
         struct site *s = site_of(c, c->voters[(first + i) % c->voter_n]);
+        if (c->layout.has_outbound && !layout_can_serve(c, down | 1u << s->at, NULL, NULL))
+            continue;
+        down |= 1u << s->at;
         if (s->up)
             site_stop(s, true);
         cluster_say(c, "member %zu stays down", s->at);
