@@ -1,4 +1,5 @@
 foreach name : [
+  'outbound_message',
   'proxy_connect',
   'socks',
   'splice',

@@ -1,0 +1,4 @@
+test(folder / 'streams',
+  executable('test_streams', 'streams.c',
+    dependencies: [folders['server/outbound'], cmocka]),
+  kwargs: tap)
