@@ -33,6 +33,12 @@ service, or runs under the account moat or etcd. If root runs the command, it ex
 user's file permissions, and the suggested fixes run as that user. The command sends no password or token to endpoints
 that it found in the settings of an untrusted user's process.
 
+If the cluster has outbound members (members behind NAT), *moat doctor* asks them through a member that has a link to
+them. This needs a certificate from *moat join*; otherwise those members are listed under _Not checked_. The section
+_Layout_ names each loss that would stop the cluster although a quorum still runs, and each member whose loss would cut
+off another member. These weaknesses are not findings, and do not change the exit status. They are computed from the
+links that work now, while all voting members are running, for up to 15 voting members.
+
 The output's section _Switch from etcd_ says whether moat can run on an etcd server's existing settings, TLS files and
 data, and what would behave differently. The result is "refused" if the cluster has no quorum, or if its members have
 different data. The result is "unchecked" unless the data directory is readable and all voting members report the same
@@ -71,6 +77,12 @@ fixes never contain your password.
 	The field _leader\_move_ gives the reason for any leadership transfer. The object _switch_
 	describes a migration from etcd in the fields _details_ and _state_. The state is _unchecked_, _possible_,
 	_refused_, _reversible_, _irreversible_ or _finished_.
+
+	With outbound members, the object _layout_ lists the members' names in _reachable_ and _outbound_. Each of its _links_
+	has _members_, _state_ (as in docs/reference/alerts.md, or _unknown_) and _dialed\_by_. If the cluster works and the
+	links are known, _layout_ also has _tolerated\_failures_ (how many of the running voting members may fail, whichever
+	they are), _fatal\_losses_ (up to 16 lists of members whose joint loss stops the cluster although a quorum still
+	runs) and _isolating\_losses_ (each with _member_ and _cuts\_off_).
 
 	In JSON, each backup has _id_, _target_, _source_ (_report_ or _bucket_), _oldest\_revision_, _newest\_revision_,
 	_earlier\_timelines_, _age\_seconds_, _gaps\_total_, _gaps_ (the newest 8, with _first_ and _last_),
@@ -152,7 +164,7 @@ _member-isolated_, _member-lag_ (error)
 
 _peer-link-down_ (warning)
 	The network link between two working members is down in at least one direction. Links are not checked in the first
-	10 seconds after a member starts.
+	10 seconds after a member starts. A link between two outbound members is reported only if it has worked before.
 
 _peer-link-lossy_, _peer-link-slow_ (warning)
 	The link between two members loses packets, or is more than twice as slow as the route through a third member. A
@@ -164,7 +176,8 @@ _disk-hung_ (error), _disk-slow_ (warning)
 _member-unreachable_, _member-url-wrong_, _client-url-dead_ (warning)
 	A running member cannot be reached at its advertised client URL. In a cluster from *moat init --ssh*, its SSH port
 	may refuse this machine because of a rate limit, a ban or a rule of sshd; the fix shows how to exempt the members.
-	After such a refusal, doctor does not connect to that member for a while, so that the address is not banned.
+	After such a refusal, doctor does not connect to that member for a while, so that the address is not banned. For an
+	outbound member, the warning means that no member relays the connection.
 
 _learner-no-leader_ (error)
 	A running learner cannot reach the voters, or is no longer in the member list.
@@ -207,6 +220,9 @@ _clock-skew_ (warning)
 _releases-mixed_, _level-not-raised_ (warning)
 	An upgrade is unfinished: the members run different releases, or you have not enabled the new features with
 	*moat ctl level raise*.
+
+_release-lacks-outbound_ (warning)
+	The cluster has outbound members, and a member runs a release before 0.6, which cannot link to them.
 
 _switch-refused_ (error)
 	The member in *--data-dir* cannot be switched from etcd to moat.

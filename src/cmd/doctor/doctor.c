@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/os/clock.h"
 #include "doctor/cluster/backups.h"
+#include "doctor/cluster/layout_summary.h"
 #include "doctor/cluster/login_guard.h"
 #include "doctor/cluster/options.h"
 #include "doctor/cluster/switch_summary.h"
@@ -53,8 +54,9 @@ struct doctor {
     const char *source; /* where they came from; NULL if they name no endpoint */
     struct survey_options options;
     struct cluster_context context;
-    struct survey *survey; /* `backups` points into its result */
-    struct bucket *bucket; /* may be NULL */
+    struct survey *survey;              /* `backups` points into its result */
+    const struct survey_result *result; /* may be NULL */
+    struct bucket *bucket;              /* may be NULL */
     struct backups backups;
     struct switch_summary summary;
     const char *data_dir; /* may be NULL */
@@ -262,6 +264,7 @@ static void examine(struct doctor *d)
         d->options.connect.endpoints_n = 0; /* the default may be another cluster */
     else
         r = examine_cluster(d);
+    d->result = r;
     examine_backups(d, r);
     switch_summarize(r, &d->machine, &d->report, &d->summary);
     if (d->data_dir)
@@ -282,6 +285,7 @@ static void print_report(const struct cli *cli, const struct doctor *d)
             JSON_PUT(&w, "note", STR(d->machine.note));
         if (d->leader_move)
             JSON_PUT(&w, "leader_move", STR(d->leader_move));
+        layout_summary_write_json(d->result, &w);
         backups_write_json(&d->backups, &w);
         switch_summary_write_json(&d->summary, &w);
         json_finish_line(&w);
@@ -291,6 +295,7 @@ static void print_report(const struct cli *cli, const struct doctor *d)
             buf_printf(&facts, "Note: %s\n", d->machine.note);
         if (d->leader_move)
             buf_printf(&facts, "%s\n", d->leader_move);
+        layout_summary_print(d->result, &facts);
         backups_print(&d->backups, &facts);
         switch_summary_print(&d->summary, &facts);
         if (switch_summary_warns(&d->summary))

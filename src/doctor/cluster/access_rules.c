@@ -359,7 +359,8 @@ static bool has_dead_url(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct survey_member *m = exam_member_at(s->e, s->server);
-    if (!m || !m->answered || s->server->reach != SURVEY_UNREACHABLE)
+    if (!m || !m->answered || s->server->reach != SURVEY_UNREACHABLE ||
+        layout_is_outbound(m->listed))
         return false;
     WORD(w->who, "%s", say_name(s->e, m->listed));
     WORD(w->got, "%s", s->server->cause);

@@ -1,6 +1,7 @@
 #include "doctor/cluster/answers.h"
 
 #include "core/crypto/x509.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/metric.h"
 #include "doctor/cluster/questions.h"
 #include "wire/suspension.h"
@@ -326,10 +327,16 @@ static const struct survey_server *find_reference(const struct survey_result *r)
     return best;
 }
 
+bool answers_url_is_usable(const struct pb_member *m, size_t i)
+{
+    return outbound_is_url(m->client_urls[i]) ||
+           !outbound_in_urls(m->client_urls, m->client_urls_n);
+}
+
 static bool has_client_url(const struct pb_member *m, const char *url)
 {
     for (size_t i = 0; i < m->client_urls_n; i++)
-        if (slice_is(m->client_urls[i], url))
+        if (slice_is(m->client_urls[i], url) && answers_url_is_usable(m, i))
             return true;
     return false;
 }

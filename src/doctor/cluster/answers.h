@@ -18,4 +18,8 @@ bool answers_parse_alarm(struct slice text, struct pb_alarm_member *out);
 /* Parse the value of an HTTP Date header (RFC 9110 5.6.7, IMF-fixdate) into Unix time. */
 bool answers_parse_date(struct slice text, int64_t *out_s);
 
+/* Return true if the survey may contact the member at its client URL with this index. The LAN
+ * address of an outbound member may belong to another machine at the caller's site. */
+bool answers_url_is_usable(const struct pb_member *m, size_t i);
+
 #endif

@@ -23,11 +23,6 @@ static const char *say_moved_if(const struct exam *e, bool is_cause)
 
 /* ---- Disks ---- */
 
-const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m)
-{
-    return &e->conditions.disks[m - e->r->members];
-}
-
 static bool has_disk(const struct subject *s, enum seen_disk state, const char *command,
                      struct rule_values *w)
 {
@@ -125,20 +120,42 @@ struct link_subject {
     const struct link_facts *link;
 };
 
+static bool is_outbound_at(const struct exam *e, size_t i)
+{
+    return e->layout.outbound & layout_bit(i);
+}
+
+/* Only an outbound member can reach the other end, so it becomes `from`. */
+static struct link_facts as_dialed(const struct exam *e, struct link_facts l)
+{
+    const size_t from = l.from;
+    if (is_outbound_at(e, l.to) && !is_outbound_at(e, from)) {
+        l.from = l.to;
+        l.to = from;
+    }
+    return l;
+}
+
 static const char *say_ping(const struct exam *e, const struct link_facts *l)
 {
     const struct pb_member *to = e->r->members[l->to].listed;
     struct fetch_endpoint at;
     fetch_endpoint_parse(to->peer_urls_n > 0 ? to->peer_urls[0] : SLICE_LIT("localhost"), &at);
     const char *host = say_quoted(e, slice_str(at.path ? "localhost" : at.host));
+    if (is_outbound_at(e, l->to))
+        host = say_lan_host(e, &e->r->members[l->to]);
     const char *command = say(e, "ping -q -c 50 -i 0.2 -- %s", host);
     const char *ssh = say_on_host(e, &e->r->members[l->from], "");
     fetch_endpoint_fini(&at);
-    return *ssh ? say(e, "%s%s", ssh, say_quoted(e, slice_str(command))) : command;
+    if (*ssh && !is_outbound_at(e, l->from))
+        command = say_quoted(e, slice_str(command));
+    return say(e, "%s%s", ssh, command);
 }
 
 static const char *say_test_port(const struct exam *e, const struct link_facts *l)
 {
+    if (is_outbound_at(e, l->from))
+        return say_open_outbound_link(e, &e->r->members[l->from], &e->r->members[l->to]);
     bool reversed = l->state == SEEN_LINK_DOWN && !e->r->members[l->from].answered;
     const struct pb_member *to = e->r->members[reversed ? l->from : l->to].listed;
     const char *ssh = say_on_host(e, &e->r->members[reversed ? l->to : l->from], "");
@@ -156,21 +173,22 @@ static bool has_link(const struct link_subject *s, enum seen_link state, struct 
     const struct exam *e = s->e;
     const struct link_facts *l = s->link;
     const struct move_facts *move = &e->conditions.move;
-    const struct survey_member *from = &e->r->members[l->from];
     if (l->state != state)
         return false;
+    const struct link_facts dialed = as_dialed(e, *l);
     WORD(w->who, state == SEEN_LINK_ONE_WAY ? "from %s to %s" : "between %s and %s",
          name_at(e, l->from), name_at(e, l->to));
     WORD(w->want, "%s",
          say_moved_if(e, (move->from == l->from && move->peer == l->to) ||
                              (move->from == l->to && move->peer == l->from)));
-    const struct pb_peer_link *connection = peer_link_of(from, e->r->members[l->to].listed->id);
+    const struct pb_peer_link *connection =
+        peer_link_of(&e->r->members[dialed.from], e->r->members[dialed.to].listed->id);
     if (state < SEEN_LINK_DOWN)
         WORD(w->got, "a round trip takes %.0f ms, and one in twenty %.0f ms or more",
              l->round_trip_s * 1000, l->high_s * 1000);
     else if (connection && !connection->connected && connection->error.n > 0)
         WORD(w->got, " (%s)", say_text(e, connection->error));
-    w->fix = mem_strdup(state < SEEN_LINK_DOWN ? say_ping(e, l) : say_test_port(e, l));
+    w->fix = mem_strdup(state < SEEN_LINK_DOWN ? say_ping(e, &dialed) : say_test_port(e, &dialed));
     return true;
 }
 

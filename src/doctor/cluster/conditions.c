@@ -7,10 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define BETWEEN_SITES   "between_sites"
 #define ETCD_ROUND_TRIP "etcd_network_peer_round_trip_time_seconds"
 
 static const char *const disk_states[] = {"", "ok", "slow", "full", "hung", "damaged"};
-static const char *const link_states[] = {"", "up", "slow", "lossy", "down", "one_way"};
+static const char *const link_states[] = {"unknown", "up", "slow", "lossy", "down", "one_way"};
 _Static_assert(ARRAY_LEN(disk_states) == SEEN_DISK_DAMAGED + 1, "a name for each state");
 _Static_assert(ARRAY_LEN(link_states) == SEEN_LINK_ONE_WAY + 1, "a name for each state");
 
@@ -91,6 +92,8 @@ static void read_link(const struct survey_result *r, const struct metric_line *s
         keep_longer(&link->round_trip_s, s->value);
     else if (slice_is(s->name, "moat_link_round_trip_high_seconds"))
         keep_longer(&link->high_s, s->value);
+    else if (slice_is(metric_line_label(s, "state"), BETWEEN_SITES))
+        link->between_sites = link->state == SEEN_LINK_UNKNOWN;
     else if (slice_is(s->name, "moat_link_state") && state > link->state &&
              (state == SEEN_LINK_UP || !(has_just_started(r, from) || has_just_started(r, to))))
         *link = (struct link_facts){state, from, to, link->round_trip_s, link->high_s};
@@ -163,4 +166,9 @@ struct conditions conditions_read(const struct survey_result *r, struct arena *a
 struct link_facts *conditions_link(const struct conditions *c, size_t a, size_t b)
 {
     return &c->links[a < b ? a * c->n + b : b * c->n + a];
+}
+
+const char *conditions_link_state_name(const struct link_facts *link)
+{
+    return link->between_sites ? BETWEEN_SITES : link_states[link->state];
 }

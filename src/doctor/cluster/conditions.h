@@ -21,6 +21,7 @@ struct link_facts {
     size_t to;
     double round_trip_s; /* 0 if unknown; the mean since the start if the state is unknown */
     double high_s;       /* the 95th percentile */
+    bool between_sites;  /* no link is expected, and the state is SEEN_LINK_UNKNOWN */
 };
 
 struct move_facts {
@@ -45,5 +46,7 @@ struct conditions {
  * are the bad links of a member that has just started. */
 struct conditions conditions_read(const struct survey_result *r, struct arena *arena);
 struct link_facts *conditions_link(const struct conditions *c, size_t a, size_t b);
+/* Return the state as the metrics name it, or "unknown". */
+const char *conditions_link_state_name(const struct link_facts *link);
 
 #endif

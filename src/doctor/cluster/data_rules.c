@@ -357,7 +357,7 @@ void examine_data(struct exam *e)
     if (!e->split)
         (void)rule_apply(consistency_rules, ARRAY_LEN(consistency_rules), e->about, &cluster, where,
                          e->report);
-    if (!e->r->switching)
+    if (!e->r->switching && !exam_has_finding(e, "release-lacks-outbound"))
         (void)rule_apply(release_rules, ARRAY_LEN(release_rules), e->about, &cluster, where,
                          e->report);
     if (e->about & THOROUGH)

@@ -63,6 +63,11 @@ const struct machine_server *exam_local_server(const struct exam *e, const struc
     return NULL;
 }
 
+const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m)
+{
+    return &e->conditions.disks[m - e->r->members];
+}
+
 bool exam_knows_settings(const struct exam *e, const struct survey_member *m)
 {
     return (m->server && m->server->diagnosis) || exam_local_server(e, m);
@@ -74,6 +79,9 @@ const struct survey_member *exam_member_at(const struct exam *e, const struct su
         const struct survey_member *m = &e->r->members[i];
         if (m->server == s || (s->id != 0 && s->id == m->listed->id))
             return m;
+        /* Outbound members at different sites may have the same LAN address. */
+        if (s->id != 0 && layout_is_outbound(m->listed))
+            continue;
         for (size_t k = 0; k < m->listed->client_urls_n; k++)
             if (slice_is(m->listed->client_urls[k], s->url))
                 return m;
@@ -149,7 +157,8 @@ bool exam_port_is_closed(const struct survey_member *m)
 {
     const struct doctor_link *link = m->peer_link;
     const char *why = link ? link->tries[link->secure ? PROBE_TLS : PROBE_PLAIN].why : "";
-    return strcasestr(m->server ? m->cause : why, "refused") != NULL;
+    /* For an outbound member, the port was that of the member that should have relayed. */
+    return !layout_is_outbound(m->listed) && strcasestr(m->server ? m->cause : why, "refused");
 }
 
 bool exam_is_seen_by_peers(const struct exam *e, const struct survey_member *m)

@@ -2,7 +2,7 @@
 #ifndef MOAT_DOCTOR_CLUSTER_INNER_H
 #define MOAT_DOCTOR_CLUSTER_INNER_H
 
-#include "doctor/cluster/conditions.h"
+#include "doctor/cluster/layout.h"
 #include "doctor/cluster/rules.h"
 
 #include <stdio.h>
@@ -21,6 +21,8 @@
 #define DISK_FULL_ADVICE "  # then free space on the disk of the data directory"
 #define IF_CA_LOST       "if that machine is lost, run `moat pki recover --recovery-key FILE` on a member"
 
+#define OUTBOUND_RELEASE "0.6" /* the first release that can link to outbound members */
+
 struct exam {
     const struct survey_result *r;
     const struct cluster_context *context;
@@ -30,6 +32,7 @@ struct exam {
     size_t earlier_n;    /* the findings about this machine, at the start of the report */
     bool has_quorum;
     struct conditions conditions;
+    struct layout layout;
     /* Set by earlier rules, so that later ones do not report the consequences. */
     bool split;          /* the endpoints are in different clusters, or have different histories */
     bool member_trouble; /* a finding, here or about this machine, concerns the members */
@@ -66,11 +69,25 @@ const struct pb_level_member *switch_last_etcd(const struct pb_level_response *l
 
 /* ---- condition_rules.c ---- */
 
-const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m);
 void examine_machines(const struct exam *e); /* each member's disk and sshd */
 /* failed says for each member whether its own fault explains the state of its links. */
 void examine_links(const struct exam *e, const bool *failed);
 void exam_record_conditions(const struct exam *e);
+
+/* ---- outbound_rules.c ---- */
+
+void examine_outbound_releases(const struct exam *e);
+/* Return true if m is outbound, and no member that could know its state answers. */
+bool exam_is_hidden(const struct exam *e, const struct survey_member *m);
+/* Return true if m is outbound and works, but no member relays this client's connections to it. */
+bool exam_lacks_relay(const struct exam *e, const struct survey_member *m);
+bool exam_expects_relay(const struct exam *e); /* this client should reach outbound members */
+/* If only this machine's outbound member responds, fill in {got} and {fix}, and return true. */
+bool exam_explain_lone_outbound(const struct exam *e, struct rule_values *w);
+const char *say_lan_host(const struct exam *e, const struct survey_member *m); /* for the shell */
+/* The fix for a broken link of the outbound member `from`. */
+const char *say_open_outbound_link(const struct exam *e, const struct survey_member *from,
+                                   const struct survey_member *to);
 
 /* ---- peer_refusal.c ---- */
 
@@ -79,7 +96,8 @@ void exam_record_conditions(const struct exam *e);
 const char *peer_refusal(const struct exam *e, const struct survey_member *m, const char **fix);
 /* Like peer_refusal, from a server's own report alone, for a cluster without a member list. */
 const char *peer_refusal_at(const struct exam *e, const struct survey_server *s, const char **fix);
-/* Return the member's connection to the member with this ID, or NULL if it did not report it. */
+/* Return the member's connection to the member with this ID, or NULL if it did not report it, or if
+ * the two are at different sites. */
 const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t id);
 
 /* ---- sshd_refusal.c ---- */
@@ -97,6 +115,9 @@ const char *say_text(const struct exam *e, struct slice text);
 const char *say_quoted(const struct exam *e, struct slice word);            /* for the shell */
 const char *say_name(const struct exam *e, const struct pb_member *m);      /* or else its ID */
 const char *say_place(const struct exam *e, const struct survey_member *m); /* "member NAME" */
+const char *say_members(const struct exam *e, uint64_t set); /* "a, b and c"; see layout.h */
+const char *say_outbound_name(const struct exam *e,
+                              struct slice url); /* NAME.moat.invalid's NAME */
 const char *say_cluster(const struct exam *e);
 const char *say_size(const struct exam *e, int64_t bytes);
 /* A `moat ctl` command, without its subcommand, that reaches the cluster. */
@@ -105,7 +126,7 @@ const char *say_ctl(const struct exam *e);
 const char *say_client(const struct exam *e, const char *command);
 /* `moat ctl` for these comma-separated endpoints. */
 const char *say_ctl_at(const struct exam *e, const char *urls);
-/* A command that runs `command` on the member's machine. */
+/* A command that runs `command` on the member's machine; an instruction if it is outbound. */
 const char *say_on_host(const struct exam *e, const struct survey_member *m, const char *command);
 const char *say_on_url(const struct exam *e, const char *url, const char *command);
 /* The same for a fix that the member has suggested, which may be a command or a sentence. */
@@ -133,6 +154,7 @@ bool url_is_loopback(struct slice url); /* also true for a Unix socket */
 bool url_has_own_ip(struct slice url);
 /* Return the server on this machine that is this member, or NULL. */
 const struct machine_server *exam_local_server(const struct exam *e, const struct survey_member *m);
+const struct disk_facts *exam_disk(const struct exam *e, const struct survey_member *m);
 /* Return true if the member's settings have been examined, by itself or on this machine. */
 bool exam_knows_settings(const struct exam *e, const struct survey_member *m);
 /* Return the member that a server is, or at whose client URL it is, or NULL. */

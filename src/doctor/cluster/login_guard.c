@@ -1,6 +1,7 @@
 #include "doctor/cluster/login_guard.h"
 
 #include "core/base/text.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/metric.h"
 #include "setup/profile/local_ports.h"
 #include "setup/profile/refusals.h"
@@ -87,7 +88,8 @@ static const char *find_link_error(struct login_guard *g, const char *host)
     for (size_t i = 0; i < g->local.peers_n; i++) {
         const struct pb_peer_link *link = &g->local.peers[i];
         const char *error = arena_string(&g->arena, link->error);
-        if (!link->connected && strstr(error, word) && refusals_pause_s(error) > 0)
+        if (!link->connected && !link->between_sites && strstr(error, word) &&
+            refusals_pause_s(error) > 0)
             return as_reported(g, error);
     }
     return find_metric(g, host);
@@ -115,6 +117,8 @@ void login_guard_end(struct login_guard *g, const struct survey_result *r)
         const struct survey_server *s = &r->servers[i];
         AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
         fetch_endpoint_parse(slice_str(s->url), &at);
+        if (outbound_is_url(slice_str(s->url))) /* doctor logs in only to the member that relays */
+            continue;
         /* A note that has expired during this run must not be renewed from its own text. */
         if (at.host && !strstr(s->cause, "to avoid a ban") && !login_guard_avoid(g, at.host))
             refusals_add(g->dir, at.host, s->cause);

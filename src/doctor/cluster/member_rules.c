@@ -75,11 +75,22 @@ static bool has_wrong_url(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_not_relayed(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    if (!exam_lacks_relay(s->e, s->member))
+        return false;
+    WORD(w->got, "%s", s->member->cause);
+    w->fix = mem_strdup(say_on_host(s->e, s->member, "moat doctor"));
+    return true;
+}
+
 static bool is_behind_refusing_sshd(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct survey_member *m = s->member;
-    if (!s->e->r->routed || m->answered || sshd_refusal_of(m->cause) == SSHD_NO_REFUSAL)
+    if (!s->e->r->routed || m->answered || layout_is_outbound(m->listed) ||
+        sshd_refusal_of(m->cause) == SSHD_NO_REFUSAL)
         return false;
     WORD(w->got, "%s", m->cause);
     w->fix = mem_strdup(say_admit(s->e, m, m->cause));
@@ -96,7 +107,8 @@ static bool has_unusable_sshd(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
     const struct survey_member *m = s->member;
-    if (!s->e->r->routed || m->answered || !s->server || !exam_is_seen_by_peers(s->e, m) ||
+    if (!s->e->r->routed || m->answered || !s->server || layout_is_outbound(m->listed) ||
+        !exam_is_seen_by_peers(s->e, m) ||
         !(exam_port_is_closed(m) || strstr(m->cause, "host key")))
         return false;
     WORD(w->got, "%s", m->cause);
@@ -198,7 +210,8 @@ static bool has_broken_link(const void *subject, struct rule_values *w)
         const struct pb_peer_link *link = peer_link_of(s->member, other->listed->id);
         const struct pb_peer_link *back = peer_link_of(other, s->member->listed->id);
         size_t own = (size_t)(s->member - s->e->r->members);
-        if (conditions_link(&s->e->conditions, own, i)->state >= SEEN_LINK_DOWN)
+        const struct link_facts *measured = conditions_link(&s->e->conditions, own, i);
+        if (measured->state >= SEEN_LINK_DOWN || measured->between_sites)
             continue;
         if (!link || link->connected || link->error.n == 0 || !has_settled(s->e, other) ||
             (other < s->member && back && !back->connected))
@@ -237,6 +250,11 @@ static const struct diag_rule member_rules[] = {
      "clients that read the member list connect to the advertised client URLs",
      "{fix}on member {who}, set --advertise-client-urls to an address of its own machine", STATE,
      .warning = true, .last = true},
+    {"member-unreachable", is_not_relayed,
+     "the outbound member is connected to its peers, but no member relays this machine's "
+     "connection to it: {got}",
+     "administration reaches an outbound member through a member that has a link to it",
+     "{fix}  # examines the member without the relay", STATE, .warning = true, .last = true},
     {"member-unreachable", runs_behind_refusing_sshd,
      "the member is running, but its SSH port refuses this machine: {got}",
      "clients must be able to reach every member, so that they can fail over", "{fix}", STATE,
@@ -383,6 +401,7 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
     return exam_refuses_client(e, m) || unmarked || is_behind_broken_link(e, m) ||
+           exam_is_hidden(e, m) || (exam_lacks_relay(e, m) && !exam_expects_relay(e)) ||
            (m->listed->is_learner && exam_has_members_file(e)) ||
            (m->server && (m->server->under_repair || m->server->suspended)) ||
            (slice_is(survey_learner_mark(e->r, m->listed), "waiting") &&

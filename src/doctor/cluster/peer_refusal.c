@@ -18,7 +18,7 @@ const struct pb_peer_link *peer_link_of(const struct survey_member *m, uint64_t 
     const struct pb_diagnose_response *d = m->answered ? m->server->diagnosis : NULL;
     for (size_t i = 0; d && i < d->peers_n; i++)
         if (d->peers[i].id == id)
-            return &d->peers[i];
+            return d->peers[i].between_sites ? NULL : &d->peers[i];
     return NULL;
 }
 
@@ -81,6 +81,8 @@ const char *peer_refusal_at(const struct exam *e, const struct survey_server *s,
     for (size_t i = 0; !cause && s->diagnosis && i < s->diagnosis->peers_n; i++) {
         const struct pb_peer_link *link = &s->diagnosis->peers[i];
         const struct pb_member listed = {.id = link->id, .name = link->name};
+        if (link->between_sites) /* a stranger may have the other member's LAN address */
+            continue;
         cause = explain_link(e, say_text(e, s->diagnosis->name), link,
                              &(struct survey_member){.listed = &listed}, fix);
     }

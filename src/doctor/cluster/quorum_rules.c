@@ -1,5 +1,6 @@
 /* Rules about a cluster that has no quorum. Only the first cause that is found is reported. */
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/inner.h"
 #include "setup/profile/refusals.h"
 
@@ -57,16 +58,21 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     const char *previous = "";
     size_t running = e->r->voters;
     bool may_be_lost = true;
+    uint64_t hidden = 0;
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
         if (m->listed->is_learner || !is_missing(e, m))
             continue;
+        running--;
+        if (exam_is_hidden(e, m)) {
+            hidden |= layout_bit(i);
+            continue;
+        }
         const char *start = say_start(e, m);
         buf_printf(&names, "%s%s (%s)", names.n ? ", " : "", say_name(e, m->listed), m->cause);
         if (strcmp(start, previous) != 0)
             buf_printf(&fix, "%s%s", separator_after(previous), start);
         previous = start;
-        running--;
         may_be_lost &= !exam_is_running(e, m);
     }
     if (running > e->r->voters / 2) {
@@ -76,6 +82,11 @@ static bool lacks_voters(const void *subject, struct rule_values *w)
     WORD(w->who, "%zu of %zu voting members can be reached, and a quorum needs %zu", running,
          e->r->voters, e->r->voters / 2 + 1);
     WORD(w->got, "%s", say_text(e, buf_slice(&names)));
+    if (hidden)
+        WORD(w->want,
+             "; the state of %s is unknown, because outbound members can be asked only "
+             "through a reachable member",
+             say_members(e, hidden));
     buf_printf(&fix, "  # %s%s", say_start_note(previous),
                may_be_lost ? IF_MEMBERS_LOST
                            : "the other members still have contact with some of them");
@@ -111,7 +122,7 @@ static bool lacks_leader(const void *subject, struct rule_values *w)
 }
 
 static const struct diag_rule quorum_rules[] = {
-    {"no-quorum", lacks_voters, "the cluster has no quorum: {who}; down: {got}", QUORUM_RULE,
+    {"no-quorum", lacks_voters, "the cluster has no quorum: {who}; down: {got}{want}", QUORUM_RULE,
      "{fix}", STATE, .last = true},
     {"no-leader", lacks_leader, "{who}, although enough members for a quorum are running{got}",
      "a quorum of the members must be able to reach each other to elect a leader", "{fix}", STATE},
@@ -171,6 +182,8 @@ static bool is_waiting_for_quorum(const void *subject, struct rule_values *w)
             return true;
         }
     }
+    if (exam_explain_lone_outbound(s->e, w))
+        return true;
     w->fix = mem_printf("%s" IF_MEMBERS_LOST, say_start_missing(s->e, why));
     return true;
 }
@@ -210,7 +223,7 @@ static bool report_sshd_refusal(const struct exam *e)
     for (size_t i = 0; e->r->routed && i < e->r->servers_n; i++) {
         const struct survey_server *s = &e->r->servers[i];
         responds |= s->reach != SURVEY_UNREACHABLE;
-        if (sshd_refusal_of(s->cause) == SSHD_NO_REFUSAL)
+        if (sshd_refusal_of(s->cause) == SSHD_NO_REFUSAL || outbound_is_url(slice_str(s->url)))
             continue;
         causes = say(e, "%s%s%s (%s)", causes, first ? ", " : "", s->url, s->cause);
         first = first ? first : s;

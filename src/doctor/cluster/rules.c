@@ -178,10 +178,12 @@ void cluster_examine(const struct survey_result *r, const struct cluster_context
                      .conditions = conditions_read(r, &texts)};
     if (r->servers_n == 0)
         return;
+    e.layout = layout_read(r, &e.conditions);
     examine_access(&e);
     examine_damage(&e);
     examine_switch(&e);
     examine_machines(&e);
+    examine_outbound_releases(&e);
     examine_availability(&e);
     examine_endpoints(&e);
     examine_learners(&e);

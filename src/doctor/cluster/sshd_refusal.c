@@ -1,13 +1,15 @@
 /* sshd_refusal - explains that a member's machine is running, but that its SSH port or its sshd
  * refuses the connection. */
 #include "core/base/ip.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/inner.h"
 #include "pki/trust/route.h"
 #include "setup/profile/refusals.h"
 
 const char *exam_sshd_error(const struct exam *e, const struct pb_peer_link *link)
 {
-    const char *error = e->r->routed && link && !link->connected ? say_text(e, link->error) : "";
+    const bool is_down = link && !link->connected && !link->between_sites;
+    const char *error = e->r->routed && is_down ? say_text(e, link->error) : "";
     return sshd_refusal_of(error) != SSHD_NO_REFUSAL ? error : NULL;
 }
 
@@ -23,9 +25,10 @@ static const char *say_addresses(const struct exam *e, const char *separator)
         fetch_endpoint_parse(url, &at);
         if (!at.host || url_is_loopback(url))
             continue;
-        const char *address = ip_is_address(at.host)
-                                  ? at.host
-                                  : say_quoted(e, slice_str(say(e, "ADDRESS-OF-%s", at.host)));
+        const char *unknown = outbound_is_url(url)
+                                  ? say(e, "PUBLIC-ADDRESS-OF-%s", say_outbound_name(e, url))
+                                  : say(e, "ADDRESS-OF-%s", at.host);
+        const char *address = ip_is_address(at.host) ? at.host : say_quoted(e, slice_str(unknown));
         all = say(e, "%s%s%s", all, *all ? separator : "", address);
     }
     return *all ? all : "ADDRESS";

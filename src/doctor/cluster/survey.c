@@ -6,6 +6,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/secret.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/answers.h"
 #include "doctor/cluster/questions.h"
 #include "ssh/client/host_list.h"
@@ -14,7 +15,8 @@
 
 /* On a slow link or machine, the time limit is this multiple of the time that connecting took, up
  * to the same multiple of SURVEY_TIMEOUT_MS. */
-#define SLOW_FACTOR 4u
+#define SLOW_FACTOR  4u
+#define RELAY_FACTOR 3u /* the multiple of SURVEY_TIMEOUT_MS while an outbound member is dialed */
 /* How long the results of a handshake are reused, if it succeeded and if it failed. */
 #define HANDSHAKE_GOOD_NS (300 * (uint64_t)NS_PER_S)
 #define HANDSHAKE_BAD_NS  (10 * (uint64_t)NS_PER_S)
@@ -63,6 +65,8 @@ static void add_listed_targets(struct survey *s, const struct pb_member_list_res
 {
     for (size_t i = 0; list && !s->opt.only_given && i < list->members_n; i++)
         for (size_t k = 0; k < list->members[i].client_urls_n; k++) {
+            if (!answers_url_is_usable(&list->members[i], k))
+                continue;
             struct target *t = add_target(s, list->members[i].client_urls[k], false);
             if (t)
                 target_begin(t);
@@ -230,8 +234,9 @@ static void probe_peer(struct survey *s, size_t i)
 {
     struct fetch_endpoint at;
     const struct pb_member *m = s->peers[i].listed;
-    /* sshd does not forward a client to a peer port. */
-    if (s->routed || s->peer_handshakes[i].begun_ns != 0 || m->peer_urls_n == 0)
+    /* Neither sshd nor the relay to outbound members forwards a client to a peer port. */
+    if (s->routed || s->peer_handshakes[i].begun_ns != 0 || m->peer_urls_n == 0 ||
+        outbound_is_url(m->peer_urls[0]))
         return;
     fetch_endpoint_parse(m->peer_urls[0], &at);
     handshake_begin(&s->peer_handshakes[i], s->loop->io, &at, NULL, NULL);
@@ -300,11 +305,22 @@ static void allow_for_slowness(struct survey *s)
         s->shared.deadline_ns = deadline_ns;
 }
 
+/* A connection to an outbound member begins after the member list has arrived, and needs a
+ * connection to a reachable member, a call-back and its own handshake. */
+static void allow_for_relay(struct survey *s, const struct target *t)
+{
+    uint64_t deadline_ns = s->begun_ns + (uint64_t)RELAY_FACTOR * SURVEY_TIMEOUT_MS * NS_PER_MS;
+    if (s->opt.connect.timeout_ms == 0 && deadline_ns > s->shared.deadline_ns && !t->connected &&
+        t->failure.rc == RC_OK && outbound_is_url(slice_str(t->at.text)))
+        s->shared.deadline_ns = deadline_ns;
+}
+
 static bool advance_target(struct survey *s, struct target *t)
 {
     target_advance(t);
     if (t->connected && t->questions[ASK_STATUS].state == QUESTION_UNASKED)
         allow_for_slowness(s);
+    allow_for_relay(s, t);
     questions_ask_server(t, s->depth);
     shake_hands(s, t);
     if (t->given || questions_has_read(t))

@@ -2,6 +2,7 @@
  * deadline.
  *
  * The survey starts at the given endpoints and continues at the client URLs in their member lists.
+ * It contacts an outbound member only by its name, through the event loop's outbound route.
  * It needs no quorum, and only reads. It keeps its connections and logins from one run to the next.
  * A password or token goes to the given endpoints, and by default to other URLs only over
  * verified TLS.

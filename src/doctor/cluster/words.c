@@ -2,6 +2,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/text/gotext.h"
+#include "core/text/outbound.h"
 #include "doctor/cluster/inner.h"
 #include "etcd/review/edit.h"
 
@@ -39,6 +40,25 @@ const char *say_name(const struct exam *e, const struct pb_member *m)
 const char *say_place(const struct exam *e, const struct survey_member *m)
 {
     return say(e, "member %s", say_name(e, m->listed));
+}
+
+const char *say_members(const struct exam *e, uint64_t set)
+{
+    const char *names = "";
+    for (; set != 0; set &= set - 1) {
+        const char *separator = !*names ? "" : set & (set - 1) ? ", " : " and ";
+        names = say(e, "%s%s%s", names, separator,
+                    say_name(e, e->r->members[__builtin_ctzll(set)].listed));
+    }
+    return names;
+}
+
+const char *say_outbound_name(const struct exam *e, struct slice url)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint at;
+    fetch_endpoint_parse(url, &at);
+    const char *suffix = at.host ? strcasestr(at.host, OUTBOUND_SUFFIX) : NULL;
+    return say_text(e, suffix ? slice_of(at.host, (size_t)(suffix - at.host)) : url);
 }
 
 const char *say_cluster(const struct exam *e)
@@ -103,6 +123,11 @@ const char *say_on_host(const struct exam *e, const struct survey_member *m, con
     if (m->listed->peer_urls_n == 0 || url_is_loopback(m->listed->peer_urls[0]) ||
         exam_local_server(e, m) || (e->context->machine && url_has_own_ip(m->listed->peer_urls[0])))
         return command;
+    /* Its name does not resolve, and its LAN address may be a stranger's at the reader's site. */
+    if (outbound_is_url(m->listed->peer_urls[0]))
+        return say(e, "on the machine of %s, run: %s",
+                   say_quoted(e, slice_str(say_outbound_name(e, m->listed->peer_urls[0]))),
+                   command);
     fetch_endpoint_parse(m->listed->peer_urls[0], &at);
     const char *login = say_quoted(e, slice_str(say(e, "root@%s", at.host)));
     const char *text = say(e, "ssh %s %s", login, command);
@@ -120,7 +145,11 @@ const char *say_on_url(const struct exam *e, const char *url, const char *comman
 const char *say_fix_on_host(const struct exam *e, const struct survey_member *m, const char *fix)
 {
     const char *ssh = say_on_host(e, m, "");
-    return *ssh && edit_is_command(fix) ? say(e, "%s%s", ssh, say_quoted(e, slice_str(fix))) : fix;
+    if (!*ssh || !edit_is_command(fix))
+        return fix;
+    /* If this line is pasted here by mistake, no part of the fix may run. */
+    const char *quoted = say_quoted(e, slice_str(fix));
+    return say(e, "%s%s%s", ssh, layout_is_outbound(m->listed) ? "sh -c " : "", quoted);
 }
 
 const char *say_replace(const struct exam *e, const struct survey_member *m)
@@ -203,10 +232,35 @@ const char *say_link_error(const struct exam *e, const struct survey_member *m)
     return NULL;
 }
 
+/* Return the fix for one of the member's links that an outbound member must open, or NULL. A broken
+ * link is preferred to one that was not reported, and a link to a reachable member to a LAN link.
+ */
+static const char *say_open_to_outbound(const struct exam *e, const struct survey_member *m)
+{
+    const bool outbound = layout_is_outbound(m->listed);
+    const struct survey_member *best = NULL;
+    int best_score = 0;
+    for (size_t i = 0; i < e->r->members_n; i++) {
+        const struct survey_member *other = &e->r->members[i];
+        const struct pb_peer_link *link = peer_link_of(m, other->listed->id);
+        int score = 1 + !layout_is_outbound(other->listed) + 2 * (link && !link->connected);
+        if (other != m && score > best_score) {
+            best = other;
+            best_score = score;
+        }
+    }
+    if (!best || (!outbound && !layout_is_outbound(best->listed)))
+        return NULL;
+    return outbound ? say_open_outbound_link(e, m, best) : say_open_outbound_link(e, best, m);
+}
+
 const char *say_open_peer_ports(const struct exam *e, const struct survey_member *from)
 {
     AUTO(buf_fini) struct buf test = {0};
     AUTO(buf_fini) struct buf all = {0};
+    const char *outbound_fix = say_open_to_outbound(e, from);
+    if (outbound_fix)
+        return outbound_fix;
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *to = &e->r->members[i];
         const char *error = exam_sshd_error(e, peer_link_of(from, to->listed->id));
@@ -216,12 +270,12 @@ const char *say_open_peer_ports(const struct exam *e, const struct survey_member
     if (e->r->routed)
         return say(e,
                    "%s  # shows which members it cannot reach; every member must reach the SSH "
-                   "port of every other member",
-                   say_on_host(e, from, "moat doctor"));
+                   "port of every %s member",
+                   say_on_host(e, from, "moat doctor"), e->layout.outbound ? "reachable" : "other");
     buf_append_str(&test, "curl -gksS -m 3");
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct pb_member *m = e->r->members[i].listed;
-        if (m->peer_urls_n == 0)
+        if (m->peer_urls_n == 0 || layout_is_outbound(m))
             continue;
         buf_printf(&all, " %s", say_text(e, m->peer_urls[0]));
         if (m != from->listed && (slice_has_prefix(m->peer_urls[0], SLICE_LIT("http://")) ||

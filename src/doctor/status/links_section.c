@@ -11,6 +11,9 @@ enum {
     LISTED_LINKS = 10,
     BOX_WIDTH = 116,
     BOX_HEIGHT = 42,
+    BOX_LINE = 14, /* for a third line, which says whether the member is outbound */
+    ARROW_LENGTH = 11,
+    ARROW_HALF_WIDTH = 5,
     BOX_NAME_BYTES = 13,
     TEXT_NAME_BYTES = 64,
 };
@@ -49,6 +52,25 @@ static const struct view_link *link_between(const struct view *v, size_t a, size
     return NULL;
 }
 
+static bool has_outbound(const struct view *v)
+{
+    for (size_t i = 0; i < v->members_n; i++)
+        if (v->members[i].outbound)
+            return true;
+    return false;
+}
+
+/* An outbound member accepts connections only from its LAN. */
+static bool can_dial(const struct view *v, size_t from, size_t to)
+{
+    return !v->members[to].outbound || v->members[from].outbound;
+}
+
+static bool is_lan_link(const struct view *v, size_t a, size_t b)
+{
+    return v->members[a].outbound && v->members[b].outbound;
+}
+
 /* ---- The drawing ---- */
 
 struct point {
@@ -64,22 +86,47 @@ static struct point position(const struct view *v, size_t i)
     return (struct point){(90 + 18 * n) * sin(angle), -(20 + 20 * n) * cos(angle)};
 }
 
+static int box_height(const struct view *v)
+{
+    return BOX_HEIGHT + (has_outbound(v) ? BOX_LINE : 0);
+}
+
+/* Draw an arrowhead where the line from p meets the box around q. */
+static void draw_arrow(const struct view *v, struct point p, struct point q, const char *class,
+                       struct buf *out)
+{
+    const double length = hypot(p.x - q.x, p.y - q.y);
+    const struct point back = {(p.x - q.x) / length, (p.y - q.y) / length};
+    const double edge = 1 / fmax(2 * fabs(back.x) / BOX_WIDTH, 2 * fabs(back.y) / box_height(v));
+    const struct point tip = {q.x + back.x * edge, q.y + back.y * edge};
+    const struct point base = {tip.x + back.x * ARROW_LENGTH, tip.y + back.y * ARROW_LENGTH};
+    const struct point side = {-back.y * ARROW_HALF_WIDTH, back.x * ARROW_HALF_WIDTH};
+    buf_printf(out, "<polygon class=%s points=\"%.0f,%.0f %.0f,%.0f %.0f,%.0f\"/>", class, tip.x,
+               tip.y, base.x + side.x, base.y + side.y, base.x - side.x, base.y - side.y);
+}
+
 static void draw_line(const struct view *v, size_t a, size_t b, struct buf *lines,
                       struct buf *labels)
 {
     const struct view_link *l = link_between(v, a, b);
-    if (!l)
+    if (!l || l->between_sites)
         return;
     const char *class = section_class(link_looks[l->state].level);
     struct point p = position(v, a);
     struct point q = position(v, b);
     buf_printf(lines, "<path class=%s d=\"M%.0f %.0fL%.0f %.0f\"/>", class, p.x, p.y, q.x, q.y);
+    if (has_outbound(v) && can_dial(v, a, b))
+        draw_arrow(v, p, q, class, lines);
+    if (has_outbound(v) && can_dial(v, b, a))
+        draw_arrow(v, q, p, class, lines);
     if (l->state <= SEEN_LINK_UP && v->members_n > LABELLED_MEMBERS)
         return;
     /* The lines between opposite members all have the same middle. */
     double along = v->members_n > 2 && 2 * (b - a) == v->members_n ? 0.33 : 0.5;
     buf_printf(labels, "<text class=%s x=%.0f y=%.0f>", class, p.x + (q.x - p.x) * along,
                p.y + (q.y - p.y) * along + 4);
+    if (is_lan_link(v, a, b))
+        buf_append_str(labels, "LAN ");
     if (l->state > SEEN_LINK_UP)
         buf_printf(labels, "%s ", link_looks[l->state].word);
     if (l->state < SEEN_LINK_DOWN)
@@ -120,13 +167,18 @@ static void draw_member(const struct view *v, size_t i, struct buf *out)
     const struct view_member *m = &v->members[i];
     struct look look = look_of(v, m);
     struct point p = position(v, i);
+    const int top = -box_height(v) / 2;
     buf_printf(out,
                "<g class=\"%s%s\" transform=\"translate(%.0f %.0f)\">"
-               "<rect x=%d y=%d width=%d height=%d rx=8 /><text class=name y=-3>",
+               "<rect x=%d y=%d width=%d height=%d rx=8 /><text class=name y=%d>",
                section_class(look.level), m->role == VIEW_LEADER ? " leader" : "", p.x, p.y,
-               -BOX_WIDTH / 2, -BOX_HEIGHT / 2, BOX_WIDTH, BOX_HEIGHT);
+               -BOX_WIDTH / 2, top, BOX_WIDTH, box_height(v), top + 18);
     append_short_name(m->name, out);
-    buf_printf(out, "</text><text y=13>%s</text></g>\n", look.word);
+    buf_printf(out, "</text><text y=%d>%s</text>", top + 34, look.word);
+    if (has_outbound(v))
+        buf_printf(out, "<text y=%d>%s</text>", top + 34 + BOX_LINE,
+                   m->outbound ? "Outbound" : "Accepts inbound");
+    buf_append_str(out, "</g>\n");
 }
 
 static void draw(const struct view *v, struct buf *out)
@@ -137,11 +189,11 @@ static void draw(const struct view *v, struct buf *out)
         right = fmax(right, position(v, i).x);
     double width = 2 * right + BOX_WIDTH + 4;
     double top = position(v, 0).y;
-    double height = position(v, v->members_n / 2).y - top + BOX_HEIGHT + 4;
+    double height = position(v, v->members_n / 2).y - top + box_height(v) + 4;
     buf_printf(out,
                "<svg class=map role=img aria-label=\"The members and their links\" width=%.0f "
                "viewBox=\"%.0f %.0f %.0f %.0f\">",
-               width, -width / 2, top - BOX_HEIGHT / 2.0 - 2, width, height);
+               width, -width / 2, top - box_height(v) / 2.0 - 2, width, height);
     for (size_t a = 0; a < v->members_n; a++)
         for (size_t b = a + 1; b < v->members_n; b++)
             draw_line(v, a, b, out, &labels);
@@ -162,6 +214,18 @@ static void append_name(const struct view *v, const char *before, uint64_t id, s
     buf_append_str(out, "</bdi>");
 }
 
+/* Say in words what the arrows of the drawing show. */
+static void append_direction(const struct view *v, size_t a, size_t b, struct buf *out)
+{
+    if (is_lan_link(v, a, b)) {
+        buf_append_str(out, "Both, on their LAN");
+    } else if (can_dial(v, a, b) && can_dial(v, b, a)) {
+        buf_append_str(out, "Both");
+    } else {
+        append_name(v, "", v->members[can_dial(v, a, b) ? a : b].id, out);
+    }
+}
+
 static bool append_row(const struct view *v, size_t a, size_t b, enum seen_link state,
                        struct buf *out)
 {
@@ -172,9 +236,14 @@ static bool append_row(const struct view *v, size_t a, size_t b, enum seen_link 
     append_name(v, "<tr><td>", directed ? l->from : v->members[a].id, out);
     append_name(v, directed ? " cannot send to " : " " HTML_DASH " ",
                 directed ? l->to : v->members[b].id, out);
+    if (has_outbound(v)) {
+        buf_append_str(out, l->between_sites ? "</td><td>Neither" : "</td><td>");
+        if (!l->between_sites)
+            append_direction(v, a, b, out);
+    }
     buf_printf(out, "</td><td class=\"n %s%s\">%s</td><td class=n>",
                section_class(link_looks[state].level), state > SEEN_LINK_UP ? " tone" : "",
-               link_looks[state].word);
+               l->between_sites ? "Separate sites" : link_looks[state].word);
     html_latency(l->round_trip_s, out);
     buf_append_str(out, "</td><td class=n>");
     html_latency(l->high_s, out);
@@ -186,8 +255,10 @@ static bool append_row(const struct view *v, size_t a, size_t b, enum seen_link 
 static void append_table(const struct view *v, struct buf *out)
 {
     size_t rows = 0;
-    buf_append_str(out, "<table><thead><tr><th>Link</th><th class=n>State</th>"
-                        "<th class=n>Round trip</th><th class=n>p95</th></tr></thead><tbody>\n");
+    buf_printf(out,
+               "<table><thead><tr><th>Link</th>%s<th class=n>State</th>"
+               "<th class=n>Round trip</th><th class=n>p95</th></tr></thead><tbody>\n",
+               has_outbound(v) ? "<th>Who can dial</th>" : "");
     for (unsigned state = ARRAY_LEN(link_looks); state-- > 0;)
         for (size_t a = 0; a < v->members_n; a++)
             for (size_t b = a + 1; b < v->members_n && rows < LISTED_LINKS; b++)
@@ -220,6 +291,31 @@ static void append_priorities(const struct view *v, struct buf *out)
     buf_append_str(out, listed ? ". The default is 0.</p>" : "");
 }
 
+static void append_layout(const struct view *v, struct buf *out)
+{
+    size_t listed = 0;
+    for (size_t i = 0; i < v->members_n; i++)
+        if (v->members[i].outbound)
+            append_name(v, listed++ ? ", " : "<p class=dim>Outbound members: ", v->members[i].id,
+                        out);
+    if (listed > 0)
+        buf_append_str(out, ". They accept no connections from other sites, and dial the other "
+                            "members.</p>");
+    if (!*v->network.weaknesses)
+        return;
+    /* The limit is for the escaped text. */
+    size_t left = 2 * (size_t)VIEW_WEAKNESSES_BYTES;
+    buf_append_str(out, "<p>");
+    for (struct slice rest = slice_str(v->network.weaknesses); rest.n > 0;) {
+        const size_t before = out->n;
+        if (!html_text(slice_take_until(&rest, '\n'), left, out))
+            break;
+        left -= out->n - before;
+        buf_append_u8(out, ' ');
+    }
+    buf_append_str(out, "</p>");
+}
+
 void section_links(const struct view *v, struct buf *out)
 {
     if (v->voters == 0 || v->members_n < 2)
@@ -235,6 +331,7 @@ void section_links(const struct view *v, struct buf *out)
         append_table(v, out);
     else
         buf_append_str(out, "<p class=dim>No member has reported a round trip.</p>");
+    append_layout(v, out);
     append_priorities(v, out);
     if (v->network.move.why)
         append_move(v, &v->network.move, out);

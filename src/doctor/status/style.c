@@ -123,6 +123,8 @@ static const char links[] =
     ".map{max-width:100%;font-size:12px;text-anchor:middle;fill:var(--dim)}\n"
     ".map path{stroke:var(--data);stroke-width:1.5}\n"
     ".map path.warn,.map path.bad{stroke:var(--tone);stroke-width:2;stroke-dasharray:6 5}\n"
+    ".map polygon{fill:var(--data)}\n"
+    ".map polygon.warn,.map polygon.bad{fill:var(--tone)}\n"
     ".map>text{stroke:var(--card);stroke-width:10;stroke-linejoin:round;paint-order:stroke}\n"
     ".map text.warn,.map text.bad,.map g:not(.good){fill:var(--tone);font-weight:600}\n"
     ".map rect{fill:var(--tint);stroke:var(--tone)}\n"

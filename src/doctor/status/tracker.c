@@ -2,6 +2,7 @@
 
 #include "core/crypto/x509.h"
 #include "core/diag/pem_file.h"
+#include "doctor/cluster/layout.h"
 #include "pki/doctor/cert_rules.h"
 
 #include <inttypes.h>
@@ -171,7 +172,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
                                 .url = keep(t, s ? s->url : ""),
                                 .role = s ? VIEW_UNREACHABLE : VIEW_NOT_STARTED,
                                 .cause = keep(t, m->cause),
-                                .seen_s = slot->seen_s};
+                                .seen_s = slot->seen_s,
+                                .outbound = layout_is_outbound(m->listed)};
     if (r->learner_marks)
         slot->standby = slice_is(survey_learner_mark(r, m->listed), "standby");
     if (s && s->suspended)

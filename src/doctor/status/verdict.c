@@ -39,11 +39,21 @@ static struct verdict failing(const struct view *v, const char *state, const cha
     return out;
 }
 
+/* Return how many more voters can fail, whichever they are. A quorum must be working. */
+static size_t spare_voters(const struct view *v)
+{
+    const size_t spare = v->voters_working - quorum(v);
+    const size_t fatal = v->network.fatal_loss;
+    return fatal > 0 && fatal <= spare ? fatal - 1 : spare;
+}
+
 static struct verdict healthy(const struct view *v)
 {
     struct verdict out = counted(v, VERDICT_GOOD, "Healthy", "");
-    size_t spare = v->voters_working - quorum(v);
-    if (spare == 0)
+    size_t spare = spare_voters(v);
+    if (v->network.fatal_loss == 1)
+        snprintf(out.consequence, sizeof(out.consequence), "Has a single point of failure.");
+    else if (spare == 0)
         snprintf(out.consequence, sizeof(out.consequence), "Stops if 1 member fails.");
     else
         snprintf(out.consequence, sizeof(out.consequence), "Can lose %zu member%s.", spare,
@@ -54,9 +64,11 @@ static struct verdict healthy(const struct view *v)
 static struct verdict degraded(const struct view *v)
 {
     char margin[80];
-    if (v->voters_working > quorum(v))
-        snprintf(margin, sizeof(margin), "Can still lose %zu member%s.",
-                 v->voters_working - quorum(v), html_plural(v->voters_working - quorum(v)));
+    if (v->voters_working > quorum(v) && spare_voters(v) == 0)
+        snprintf(margin, sizeof(margin), "The cluster now has a single point of failure.");
+    else if (v->voters_working > quorum(v))
+        snprintf(margin, sizeof(margin), "Can still lose %zu member%s.", spare_voters(v),
+                 html_plural(spare_voters(v)));
     else if (v->voters_working == quorum(v))
         snprintf(margin, sizeof(margin), "The cluster stops if another member fails.");
     else /* The others may be working, and unreachable only from this machine. */

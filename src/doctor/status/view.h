@@ -17,6 +17,7 @@
 #define VIEW_USERS_MAX        10
 #define VIEW_BACKUPS_MAX      3
 #define VIEW_CERTIFICATES_MAX 12
+#define VIEW_WEAKNESSES_BYTES 1500
 
 enum view_role {
     VIEW_UNREACHABLE,
@@ -41,6 +42,7 @@ struct view_member {
     double sync_s;
     double round_trip_s;
     double db_bytes;
+    bool outbound;
 };
 
 /* Members are given by their IDs. */
@@ -51,6 +53,7 @@ struct view_network {
         enum seen_link state;
         double round_trip_s;
         double high_s;
+        bool between_sites; /* no link is expected, and the state is SEEN_LINK_UNKNOWN */
     } links[VIEW_MEMBERS_MAX * (VIEW_MEMBERS_MAX - 1) / 2];
     size_t links_n;
     struct view_disk {
@@ -67,6 +70,10 @@ struct view_network {
         uint64_t peer; /* 0 if there is none */
         uint64_t age_s;
     } move;
+    /* Because of missing links to outbound members, the loss of so many voters can stop the cluster
+     * although a quorum would still run. 0 if there is no such loss. */
+    size_t fatal_loss;
+    char weaknesses[VIEW_WEAKNESSES_BYTES]; /* one sentence per line */
 };
 
 struct view_finding {

@@ -2,6 +2,7 @@ foreach name : [
   'answers',
   'conditions',
   'metric',
+  'outbound',
   'words',
 ]
   test(folder / name,

@@ -30,7 +30,10 @@ static inline void full_view(struct slice text, double number, struct view *v)
                 (struct view_link){other, id, SEEN_LINK_LOSSY, number, number};
         v->members[v->members_n++] = (struct view_member){id,   text,   text,   role,   text,  1,
                                                           text, number, number, number, number};
+        v->members[id - 1].outbound = id % 4 != 1;
     }
+    for (size_t i = 0; i < text.n && i < VIEW_WEAKNESSES_BYTES - 1; i++)
+        v->network.weaknesses[i] = (char)text.p[i];
     v->network.move = (struct view_move){"of the link to", 1, 2, 3, UINT64_MAX};
     /* The longest fix that is still shown is the worst case, so the fixes get shorter. */
     for (size_t n = text.n; v->findings_n<VIEW_FINDINGS_MAX; n = n> 1200 ? 1200 : n)

@@ -56,6 +56,40 @@ static void no_text_becomes_markup(void **state)
     assert_true(has("<svg class=map") && !has("<script"));
 }
 
+static size_t count(const char *text)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < page.n; i++)
+        n += slice_has_prefix(slice_skip(buf_slice(&page), i), slice_str(text));
+    return n;
+}
+
+static void the_links_show_who_can_dial_whom(void **state)
+{
+    (void)state;
+    view = (struct view){
+        .sampled_s = FULL_VIEW_TIME,
+        .voters = 3,
+        .members = {{1, SLICE_LIT("a"), .role = VIEW_LEADER},
+                    {2, SLICE_LIT("b"), .role = VIEW_FOLLOWER, .outbound = true},
+                    {3, SLICE_LIT("c"), .role = VIEW_FOLLOWER, .outbound = true}},
+        .members_n = 3,
+        .network = {
+            .links = {{1, 2, SEEN_LINK_UP}, {1, 3, SEEN_LINK_UP}, {2, 3, .between_sites = true}},
+            .links_n = 3}};
+    render(PAGE_LIVE, 0);
+    assert_int_equal(count("<polygon class=good"), 2);
+    assert_true(has("<bdi>b</bdi></td><td><bdi>b</bdi></td>") && has("Separate sites"));
+    assert_false(has("Down") || has("LAN"));
+    view.network.links[2] = (struct view_link){2, 3, SEEN_LINK_DOWN};
+    render(PAGE_LIVE, 0);
+    assert_int_equal(count("<polygon class=bad"), 2);
+    assert_true(has("LAN Down") && has("Both, on their LAN"));
+    view.members[1].outbound = view.members[2].outbound = false;
+    render(PAGE_LIVE, 0);
+    assert_false(has("<polygon") || has("dial") || has("LAN"));
+}
+
 static void a_fix_is_shown_completely_or_not_at_all(void **state)
 {
     static uint8_t fix[1201];
@@ -112,6 +146,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_largest_page_is_within_the_limit),
         cmocka_unit_test(no_text_becomes_markup),
+        cmocka_unit_test(the_links_show_who_can_dial_whom),
         cmocka_unit_test(a_fix_is_shown_completely_or_not_at_all),
         cmocka_unit_test(the_fix_of_a_warning_is_one_click_away),
         cmocka_unit_test(old_data_and_a_paused_page_give_no_verdict),

@@ -55,6 +55,17 @@ static void a_missing_member_degrades_the_cluster(void **state)
     assert_verdict(&view, VERDICT_WARNING, "Degraded", "1 member is unreachable.");
 }
 
+static void missing_links_reduce_what_the_cluster_can_lose(void **state)
+{
+    (void)state;
+    cluster(3, 3, 3)->network.fatal_loss = 1;
+    assert_verdict(&view, VERDICT_GOOD, "Healthy", "Has a single point of failure.");
+    cluster(5, 5, 5)->network.fatal_loss = 2;
+    assert_verdict(&view, VERDICT_GOOD, "Healthy", "Can lose 1 member.");
+    cluster(5, 4, 4)->network.fatal_loss = 1;
+    assert_non_null(strstr(verdict_of(&view).detail, "now has a single point of failure"));
+}
+
 static void a_leader_behind_a_firewall_is_not_a_lost_quorum(void **state)
 {
     (void)state;
@@ -80,6 +91,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_healthy_cluster_says_what_it_can_lose),
         cmocka_unit_test(a_missing_member_degrades_the_cluster),
+        cmocka_unit_test(missing_links_reduce_what_the_cluster_can_lose),
         cmocka_unit_test(a_leader_behind_a_firewall_is_not_a_lost_quorum),
         cmocka_unit_test(failures_are_told_apart),
     };
