@@ -141,7 +141,7 @@ static void connect_other(struct bench *b, size_t i)
     struct buf hello = {0};
     hang_up(o);
     *o = (struct other){.below = {.wake = below_wake, .finish = below_finish}};
-    o->layer = peers_accept(&b->peers, SLICE_LIT("127.0.0.1:7"), NULL);
+    o->layer = peers_accept(&b->peers, SLICE_LIT("127.0.0.1:7"), NULL, false);
     o->layer->below = &o->below;
     peer_hello_encode(&(struct peer_hello){PEER_VERSION_OLDEST, PEER_VERSION_NEWEST, NODE_CLUSTER,
                                            FIRST + 1 + i % OTHERS, FIRST,

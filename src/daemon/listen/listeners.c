@@ -88,14 +88,32 @@ static enum rc join_two(struct listen_spec *a, struct listen_spec *b, bool apart
     return RC_OK;
 }
 
+static struct layer *serve(const struct listening *at, const struct http_peer *peer)
+{
+    return at->tls ? tls_config_accept(at->tls, peer, at->serve, at->arg)
+                   : at->serve(at->arg, peer);
+}
+
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice address)
 {
     const struct listening *at = arg;
     const struct http_peer peer = {.address = address, .local = at->local, .conn = c};
-    if (at->mixed)
-        return mixed_port_accept(at->tls, c, &peer, at->serve, at->arg);
-    return at->tls ? tls_config_accept(at->tls, &peer, at->serve, at->arg)
-                   : at->serve(at->arg, &peer);
+    bool diverts = at->diversion.is_active && at->diversion.is_active(at->arg);
+    return at->mixed || diverts ? mixed_port_accept(at, &peer) : serve(at, &peer);
+}
+
+/* A client listener on loopback is for this machine alone. A mixed listener serves only TLS here.
+ */
+struct layer *listeners_adopt(const struct listeners *l, uint16_t port,
+                              const struct http_peer *peer)
+{
+    for (size_t i = 0; i < l->n; i++) {
+        const struct listening *at = &l->v[i];
+        if ((at->role == LISTENERS_PEER || (at->role == LISTENERS_CLIENT && !at->local)) &&
+            at->address.port == port)
+            return serve(at, peer);
+    }
+    return NULL;
 }
 
 static bool is_local(const struct io_address *a)
@@ -114,6 +132,8 @@ static enum rc open_spec(struct listeners *l, const struct listeners_options *op
     *to = (struct listening){.role = w->role,
                              .address = w->address,
                              .serve = opt->roles[w->role].serve,
+                             .diversion = opt->roles[w->role].diversion,
+                             .env = io_loop_env(opt->loop),
                              .arg = opt->arg};
     to->local = is_local(&w->address);
     to->mixed = w->tls && w->plaintext;

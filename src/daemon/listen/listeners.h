@@ -17,14 +17,23 @@ enum listeners_role {
     LISTENERS_ROLE_COUNT
 };
 
+/* Takes over the connections that begin with a certain byte, before any TLS handshake. */
+struct listeners_diversion {
+    bool (*is_active)(void *arg); /* NULL means never */
+    uint8_t first_byte;
+    listen_serve_fn *serve;
+};
+
 struct listening {
     struct io_listener *listener;
+    struct env *env;
     enum listeners_role role;
     struct io_address address; /* has the actual port, even if port 0 was requested */
     struct tls_config *tls;    /* NULL for a plaintext listener */
     bool mixed;                /* the listener accepts both plaintext and TLS */
     bool local;                /* the address is a loopback address or a Unix socket */
     listen_serve_fn *serve;
+    struct listeners_diversion diversion;
     void *arg;
 };
 
@@ -42,6 +51,7 @@ struct listeners_options {
         const char *flag;             /* the flag that sets the URLs, for error messages */
         struct tls_config *tls;       /* TLS settings for the https and unixs URLs */
         listen_serve_fn *serve;
+        struct listeners_diversion diversion;
     } roles[LISTENERS_ROLE_COUNT];
     bool reuse_port; /* set SO_REUSEPORT on the sockets */
     void *arg;       /* passed to the serve functions */
@@ -52,6 +62,10 @@ MUST_USE enum rc listeners_open(struct listeners *l, const struct listeners_opti
                                 struct err *err);
 /* Start accepting connections. The caller must call listeners_close even if this fails. */
 MUST_USE enum rc listeners_begin(struct listeners *l, struct err *err);
+/* Return the lowest protocol layer for a connection that no listener has accepted, as if the peer
+ * or client listener on `port` had. Returns NULL if there is no such listener. */
+struct layer *listeners_adopt(const struct listeners *l, uint16_t port,
+                              const struct http_peer *peer);
 /* Write the listener's URL to out. If to_connect is true, a wildcard address is replaced by
  * 127.0.0.1, so that a client on this machine can use the URL. */
 void listeners_url(const struct listening *at, bool to_connect, char out[LISTENERS_URL_MAX]);

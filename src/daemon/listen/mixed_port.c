@@ -10,19 +10,25 @@
 struct undecided {
     struct layer layer;
     struct timer deadline;
-    struct tls_config *config;
-    struct io_conn *conn;
+    struct listening at; /* a copy, because the listener may be closed first */
     struct http_peer peer;
-    listen_serve_fn *serve;
-    void *arg;
 };
 
 static void on_close(struct layer *l, enum rc why)
 {
     struct undecided *u = CONTAINER_OF(l, struct undecided, layer);
     (void)why;
-    timer_stop(u->config->env->timers, &u->deadline);
+    timer_stop(u->at.env->timers, &u->deadline);
     free(u);
+}
+
+static struct layer *choose(const struct listening *at, const struct http_peer *peer, uint8_t first)
+{
+    if (at->diversion.serve && first == at->diversion.first_byte)
+        return at->diversion.serve(at->arg, peer);
+    return at->tls && (!at->mixed || first == RECORD_HANDSHAKE)
+               ? tls_config_accept(at->tls, peer, at->serve, at->arg)
+               : at->serve(at->arg, peer);
 }
 
 static enum rc on_feed(struct layer *l, struct slice in)
@@ -30,14 +36,12 @@ static enum rc on_feed(struct layer *l, struct slice in)
     struct undecided *u = CONTAINER_OF(l, struct undecided, layer);
     if (in.n == 0)
         return RC_OK;
-    if (!u->config->tls) /* the server has stopped */
+    if (u->at.tls && !u->at.tls->tls) /* the server has stopped */
         return RC_CANCELED;
-    struct layer *next = in.p[0] == RECORD_HANDSHAKE
-                             ? tls_config_accept(u->config, &u->peer, u->serve, u->arg)
-                             : u->serve(u->arg, &u->peer);
+    struct layer *next = choose(&u->at, &u->peer, in.p[0]);
     if (!next)
         return RC_CANCELED;
-    io_conn_replace_layer(u->conn, next);
+    io_conn_replace_layer(u->peer.conn, next);
     on_close(l, RC_OK);
     return next->ops->feed(next, in);
 }
@@ -58,22 +62,16 @@ static bool is_pending(const struct layer *l)
 
 static void on_deadline(struct timer *t)
 {
-    io_conn_abort(CONTAINER_OF(t, struct undecided, deadline)->conn);
+    io_conn_abort(CONTAINER_OF(t, struct undecided, deadline)->peer.conn);
 }
 
-struct layer *mixed_port_accept(struct tls_config *config, struct io_conn *c,
-                                const struct http_peer *peer, listen_serve_fn *serve, void *arg)
+struct layer *mixed_port_accept(const struct listening *at, const struct http_peer *peer)
 {
     static const struct layer_ops ops = {
         .feed = on_feed, .emit = on_emit, .pending = is_pending, .close = on_close};
     struct undecided *u = mem_alloc(sizeof(*u));
-    *u = (struct undecided){.layer.ops = &ops,
-                            .deadline.fire = on_deadline,
-                            .config = config,
-                            .conn = c,
-                            .peer = *peer,
-                            .serve = serve,
-                            .arg = arg};
-    env_after(config->env, &u->deadline, TLS_HANDSHAKE_MS * (uint64_t)NS_PER_MS);
+    *u = (struct undecided){
+        .layer.ops = &ops, .deadline.fire = on_deadline, .at = *at, .peer = *peer};
+    env_after(at->env, &u->deadline, TLS_HANDSHAKE_MS * (uint64_t)NS_PER_MS);
     return &u->layer;
 }

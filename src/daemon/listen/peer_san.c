@@ -1,6 +1,7 @@
 #include "daemon/listen/peer_san.h"
 
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "daemon/listen/deferred.h"
 #include "net/dns/verify_host.h"
 #include "net/io/address.h"
@@ -111,6 +112,14 @@ static bool has_address(const struct tls_sans *sans, const char *host)
     return false;
 }
 
+static bool has_outbound_name(const struct tls_sans *sans)
+{
+    for (size_t i = 0; i < sans->dns_n; i++)
+        if (outbound_is_host(slice_str(sans->dns[i])))
+            return true;
+    return false;
+}
+
 static struct layer *ask_names(const struct peer_san_options *opt, struct tls_sans *sans,
                                const char *host)
 {
@@ -138,7 +147,7 @@ struct layer *peer_san_verify(const struct peer_san_options *opt)
     tls_peer_sans(opt->peer, &sans);
     host_of(opt->who.address, host);
     bool known = has_address(&sans, host) || sans.ip_n + sans.dns_n == 0 ||
-                 (opt->behind_sshd && io_ip_is_own(host));
+                 has_outbound_name(&sans) || (opt->behind_sshd && io_ip_is_own(host));
     if (!known && sans.dns_n > 0)
         return ask_names(opt, &sans, host);
     if (!known) {

@@ -2,7 +2,8 @@
  *
  * As in etcd, the peer's IP address is compared with the certificate's subject alternative names
  * (SANs). IP addresses are compared immediately. Host names are looked up in DNS, and the
- * connection is paused meanwhile. A certificate with neither is accepted from any address. */
+ * connection is paused meanwhile. A certificate with neither is accepted from any address, and so
+ * is one with the name of an outbound member, which connects from its NAT's address. */
 #ifndef MOAT_DAEMON_LISTEN_PEER_SAN_H
 #define MOAT_DAEMON_LISTEN_PEER_SAN_H
 

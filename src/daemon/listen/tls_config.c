@@ -19,6 +19,7 @@ struct arrival {
     struct tls_config *config;
     struct slice address;
     bool local;
+    bool called_back;
     struct io_conn *conn;
     listen_serve_fn *serve;
     void *arg;
@@ -35,6 +36,7 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
     struct http_peer who = {.address = a.address,
                             .tls = true,
                             .local = a.local,
+                            .called_back = a.called_back,
                             .certificate = peer->certificate,
                             .conn = a.conn};
     if (a.config->opt.tls.clients.ask || a.config->opt.proxy)
@@ -43,7 +45,7 @@ static struct layer *on_ready(void *arg, const struct tls_peer *peer)
     struct tls_config *s = a.config;
     if (s->opt.protocol && slice_is(peer->protocol, s->opt.protocol))
         return s->opt.serve_protocol(a.arg, &who, a.serve);
-    if (!s->opt.peers || s->opt.any_address)
+    if (!s->opt.peers || s->opt.any_address || a.called_back)
         return a.serve(a.arg, &who);
     return peer_san_verify(&(struct peer_san_options){.loop = s->loop,
                                                       .errors = &s->errors,
@@ -77,7 +79,7 @@ struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *pe
                                 listen_serve_fn *serve, void *arg)
 {
     struct arrival *a = mem_alloc(sizeof(*a));
-    *a = (struct arrival){s, peer->address, peer->local, peer->conn, serve, arg};
+    *a = (struct arrival){s, peer->address, peer->local, peer->called_back, peer->conn, serve, arg};
     return tls_rescan_admit(&s->rescan, begin_handshake, a);
 }
 

@@ -14,4 +14,9 @@ bool conf_peers_need_certificates(const struct conf *conf);
  * loopback nor a wildcard. */
 const char *conf_peers_source_address(const struct conf *conf);
 
+/* Return true if the advertised peer URL is an outbound member's name (core/text/outbound.h). */
+bool conf_peers_is_outbound(const struct conf *conf);
+/* Refuse the settings that an outbound member cannot use. */
+MUST_USE enum rc conf_peers_check_outbound(const struct conf *conf, struct err *err);
+
 #endif

@@ -10,6 +10,7 @@
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/gates.h"
 #include "etcd/conf/maximum.h"
+#include "etcd/conf/peers.h"
 #include "etcd/conf/proxy.h"
 #include "etcd/conf/rotation.h"
 #include "etcd/conf/security.h"
@@ -546,6 +547,8 @@ enum rc conf_resolve(struct conf_values *values, struct conf *out, struct err *e
         rc = check_urls(out, err);
     if (rc == RC_OK)
         rc = conf_check_discovery(values, out, err);
+    if (rc == RC_OK)
+        rc = conf_peers_check_outbound(out, err);
     if (rc == RC_OK)
         rc = check_outgoing(values, err);
     if (rc == RC_OK)

@@ -50,6 +50,7 @@ struct http_peer {
     struct slice name;    /* the user name in the peer's verified certificate, if any */
     bool tls;             /* the connection uses TLS */
     bool local;           /* the listener is on loopback or on a Unix socket */
+    bool called_back;     /* an outbound member has opened the connection on request */
     /* The peer's verified certificate, or NULL. Valid only during the call that receives it. */
     const struct x509_st *certificate;
     struct io_conn *conn; /* the socket, for its options; may be NULL */

@@ -171,6 +171,31 @@ bool io_ip_is_own(const char *host)
     return *source && (io_sockaddr_is_loopback(&from) || strcmp(source, host) == 0);
 }
 
+/* With SO_DONTROUTE, the kernel connects an IPv4 socket only to a directly attached network. IPv6
+ * ignores that option, so the address must share its /64 with the chosen source address. */
+bool io_ip_is_neighbor(const char *host)
+{
+    const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM};
+    const int one = 1;
+    struct addrinfo *to;
+    struct io_sockaddr from = {.len = sizeof(from.un)};
+    if (io_ip_is_own(host) || getaddrinfo(host, "9", &hints, &to) != 0)
+        return false;
+    int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_near = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_DONTROUTE, &one, sizeof(one)) == 0 &&
+                   connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
+                   getsockname(fd, &from.any, &from.len) == 0;
+    if (is_near && to->ai_family == AF_INET6) {
+        struct sockaddr_in6 in6;
+        memcpy(&in6, to->ai_addr, sizeof(in6));
+        is_near = memcmp(&in6.sin6_addr, &from.in6.sin6_addr, 8) == 0;
+    }
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(to);
+    return is_near;
+}
+
 bool io_address_covers(const struct io_address *a, const struct io_address *b)
 {
     struct io_sockaddr as[IO_SOCKADDRS_MAX] = {0};

@@ -54,6 +54,8 @@ bool io_address_is_any(const struct io_address *a);
 bool io_host_is_own(const char *host);
 /* Like io_host_is_own, but accepts only a numeric address, and also works in a sandbox. */
 bool io_ip_is_own(const char *host);
+/* Return true if the IP address is another machine's, and needs no router. No packet is sent. */
+bool io_ip_is_neighbor(const char *host);
 
 /* Return true if a socket that listens on a would receive connections to b. A wildcard address
  * covers every host. localhost covers 127.0.0.1, but not the reverse. An address with port 0 covers

@@ -42,6 +42,7 @@ static void set_paths(struct datadir *d, const char *data_dir, const char *wal_d
     d->wal_apart = *wal_dir;
     d->wal = d->wal_apart ? mem_strdup(wal_dir) : mem_printf("%s/wal", d->home);
     d->index = mem_printf("%s/index", d->root);
+    d->contacts = mem_printf("%s/peer-contacts", d->root);
     d->sources = mem_printf("%s/peer-addresses", d->root);
     d->keys = mem_printf("%s/peer-keys", d->root);
     d->backups = mem_printf("%s/backup-reports", d->root);
@@ -225,6 +226,7 @@ void datadir_fini(struct datadir *d)
     free(d->wal);
     free(d->index);
     free(d->sources);
+    free(d->contacts);
     free(d->keys);
     free(d->spool);
     free(d->backups);

@@ -21,6 +21,7 @@ struct datadir {
     char *wal;
     char *index;    /* checkpoint of the index (db/state/checkpointer.h) */
     char *sources;  /* addresses of other members (server/peer/sources.c) */
+    char *contacts; /* the members that an outbound member dials (server/peer/contacts.h) */
     char *keys;     /* pinned keys of other members (server/peer/identity.h) */
     char *spool;    /* path prefix of temporary files (server/v3/spool.h) */
     char *backups;  /* reports of backup writers (server/v3/backup_reports.h) */

@@ -1,6 +1,7 @@
 #include "server/datadir/peer_urls.h"
 
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "db/member/address.h"
 
 #include <netdb.h>
@@ -21,7 +22,8 @@ static struct addrinfo *resolve(const char *host)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *all = NULL;
-    return getaddrinfo(host, NULL, &hints, &all) == 0 ? all : NULL;
+    return !outbound_is_host(slice_str(host)) && getaddrinfo(host, NULL, &hints, &all) == 0 ? all
+                                                                                            : NULL;
 }
 
 static bool share_address(const char *host, const char *other_host)

@@ -63,6 +63,18 @@ static enum rc verify_hosts(const struct peers *p, uint64_t member, struct x509_
         m->peer_urls_n ? (const char *)m->peer_urls[0].p : "");
 }
 
+enum rc identity_verify_name(const struct identity_claim *claim, struct slice urls, struct err *why)
+{
+    AUTO(conf_urls_fini) struct conf_urls parsed = {0};
+    if (conf_urls_parse(urls, &parsed, &(struct err){0}) == RC_OK && parsed.n == 1 &&
+        tls_certificate_is_for(claim->certificate, parsed.v[0].host))
+        return RC_OK;
+    return err_set(why, RC_FOREIGN,
+                   "%" PRIx64 " is not a known member, and its certificate is not valid for the "
+                   "name of the outbound member that it claims to be",
+                   claim->member);
+}
+
 /* ---- All checks ---- */
 
 enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why)

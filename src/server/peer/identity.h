@@ -10,7 +10,7 @@
  * while this member was down, so it cannot always be rejected. If peers present certificates, a
  * stranger is accepted only while no known member is the leader, and only after a server at the
  * stranger's peer URL has answered with that ID. The owner of a mere client certificate cannot run
- * such a server.
+ * such a server. An outbound member cannot be dialed, so its certificate must have its name.
  *
  * A single-member cluster also accepts such a stranger, but only to compare histories: this member
  * may be the first member of a cluster that has since grown, and may have lost its data. */
@@ -49,6 +49,9 @@ bool identity_has_known_leader(const struct peers *p);
 /* Verify a claimed identity. Unless the result is RC_OK, `why` contains a message. RC_AGAIN means
  * that the check is pending: call again after peers_review, or use `why` when giving up. */
 MUST_USE enum rc identity_verify(struct peers *p, struct identity_claim *claim, struct err *why);
+/* Verify that the certificate of an unknown member is valid for the outbound name in `urls`. */
+MUST_USE enum rc identity_verify_name(const struct identity_claim *claim, struct slice urls,
+                                      struct err *why);
 /* Return true if an accepted peer connection may stay open, given the current member list and
  * leader. A verified connection survives a change of its member's URLs, because `member update` is
  * run before the member moves. */

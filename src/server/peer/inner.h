@@ -7,6 +7,7 @@
 #include "core/base/frames.h"
 #include "db/member/peer_stats.h"
 #include "server/peer/hello.h"
+#include "server/peer/lan.h"
 #include "server/peer/peers.h"
 #include "server/peer/removal.h"
 #include "server/peer/sender.h"
@@ -59,6 +60,12 @@ struct peers {
     char refusal[ERR_TEXT_MAX];
     /* the last refusal of each recently refused member */
     struct peers_refusal refusals[PEERS_REFUSALS_MAX];
+    bool is_outbound; /* this member's own peer URL is an outbound member's name */
+    struct call_back *call_back;
+    struct list call_back_streams;
+    struct lan_neighbor neighbors[PEERS_MAX];
+    struct buf contacts; /* the text of the contacts file */
+    bool saves_contacts; /* a worker is writing that file */
 };
 
 /* The addresses from which members have last connected (sources.c). */
@@ -67,8 +74,18 @@ void sources_store(struct peers *p, const struct peer_source *s);
 
 /* Record the peer URLs that a member announced. */
 void peers_note_announced(struct peers *p, uint64_t id, struct slice urls);
+const char *peers_announced_urls(const struct peers *p, uint64_t id); /* NULL if there are none */
 /* Return true if the member has accepted this member's outgoing connection. */
 bool peers_is_connected(const struct peers *p, uint64_t id);
+/* Return this member's peer URLs, comma-separated. The caller frees the result. */
+char *peers_own_urls(const struct peers *p);
+/* Return true if the other member's peer URL is an outbound member's name. */
+bool peers_is_outbound(const struct peers *p, uint64_t id);
+/* Return the member whose peer URL has this host, or 0. It may be this member itself. */
+uint64_t peers_named(const struct peers *p, const char *host);
+/* Report that a member's hello was accepted. Unless `called_back` is set, the member has connected
+ * from `address`, which is "IP:PORT". */
+void peers_note_hello(struct peers *p, uint64_t id, struct slice address, bool called_back);
 /* Return false if this server instance (peers_options.instance) is not the one that last answered
  * at the member's peer URL. In that case, also dial the member again without delay. */
 bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance);

@@ -1,10 +1,17 @@
 lib = static_library(folder.underscorify(), files(
+  'announced.c',
+  'call_back.c',
+  'call_back_stream.c',
+  'contacts.c',
   'hello.c',
   'identity.c',
+  'lan.c',
+  'names.c',
   'peers.c',
   'pins.c',
   'probe.c',
   'receiver.c',
+  'receiver_reply.c',
   'removal.c',
   'sender.c',
   'sender_dial.c',
@@ -16,4 +23,5 @@ lib = static_library(folder.underscorify(), files(
   'sniff.c',
   'sources.c',
   'sparse_part.c',
+  'ticket.c',
 ), kwargs: folder_options)

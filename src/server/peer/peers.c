@@ -2,6 +2,7 @@
 
 #include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "core/text/url.h"
 #include "core/text/url_split.h"
 #include "db/member/address.h"
@@ -9,6 +10,9 @@
 #include "db/state/members.h"
 #include "net/io/address.h"
 #include "net/io/tunneled.h"
+#include "server/peer/call_back.h"
+#include "server/peer/call_back_stream.h"
+#include "server/peer/contacts.h"
 #include "server/peer/inner.h"
 #include "server/peer/pins.h"
 #include "server/peer/receiver.h"
@@ -16,13 +20,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static bool is_outbound(const struct peers *p)
+{
+    AUTO(mem_free_at) char *urls = peers_own_urls(p);
+    return outbound_in_list(slice_str(urls));
+}
+
 struct peers *peers_new(const struct peers_options *opt)
 {
     struct peers *p = mem_zalloc(sizeof(*p));
     *p = (struct peers){.opt = *opt, .env = io_loop_env(opt->loop), .seen = UINT64_MAX};
     list_init(&p->receivers);
     list_init(&p->snapshot_sends);
+    list_init(&p->call_back_streams);
+    p->call_back = call_back_install(p);
+    p->is_outbound = is_outbound(p);
     sources_load(p);
+    if (p->is_outbound)
+        contacts_load(p);
     return p;
 }
 
@@ -44,7 +59,9 @@ void peers_free(struct peers *p)
         sender_close(p->senders[--p->n]);
     receivers_close(p);
     io_loop_close_conns(p->opt.loop);
+    io_dial_set_outbound_route(p->opt.loop, NULL);
     worker_drain(p->env->workers, QUEUE_POOL);
+    buf_fini(&p->contacts);
     pins_free(p->pins);
     for (size_t i = 0; i < p->announced_n; i++)
         free(p->announced[i].urls);
@@ -52,36 +69,6 @@ void peers_free(struct peers *p)
 }
 
 /* ---- Which members to connect to ---- */
-
-static const char *announced_urls(const struct peers *p, uint64_t id)
-{
-    for (size_t i = 0; i < p->announced_n; i++)
-        if (p->announced[i].id == id)
-            return p->announced[i].urls;
-    return NULL;
-}
-
-void peers_note_announced(struct peers *p, uint64_t id, struct slice urls)
-{
-    size_t i = 0;
-    struct err unused = {0};
-    struct conf_urls parsed = {0};
-    if (conf_urls_parse(urls, &parsed, &unused) != RC_OK)
-        return;
-    conf_urls_fini(&parsed);
-    while (i < p->announced_n && p->announced[i].id != id)
-        i++;
-    if (i == PEERS_MAX) { /* the table is full, so evict the oldest entry */
-        free(p->announced[0].urls);
-        memmove(p->announced, p->announced + 1, --p->announced_n * sizeof(*p->announced));
-        i--;
-    }
-    if (i == p->announced_n)
-        p->announced[p->announced_n++] = (struct announced_peer){.id = id};
-    free(p->announced[i].urls);
-    p->announced[i].urls = mem_printf("%.*s", (int)urls.n, (const char *)urls.p);
-    peers_review(p);
-}
 
 bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance)
 {
@@ -95,8 +82,7 @@ bool peers_confirm_instance(struct peers *p, uint64_t id, uint64_t instance)
 
 void peers_reconnect(struct peers *p)
 {
-    p->opt.sources = NULL;
-    memset(p->sources, 0, sizeof(p->sources));
+    p->opt.through_ssh = true;
     for (size_t i = 0; i < p->n; i++)
         sender_reconnect(p->senders[i]);
 }
@@ -120,7 +106,8 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
     }
     /* Ignore this machine's own addresses, because such a connection may have come through a
      * proxy. */
-    if (!p->opt.sources || !ip_is_address(source.ip) || io_host_is_own(source.ip))
+    if (!p->opt.sources || p->opt.through_ssh || !ip_is_address(source.ip) ||
+        io_host_is_own(source.ip))
         return;
     const char *old = peers_source(p, id);
     bool moved = !old || strcmp(old, source.ip) != 0;
@@ -128,6 +115,19 @@ void peers_note_source(struct peers *p, uint64_t id, struct slice address)
         sender_follow(p->senders[at], moved);
     if (moved)
         sources_store(p, &source);
+}
+
+/* The source address of an outbound member is its NAT's, which leads to no member. */
+void peers_note_hello(struct peers *p, uint64_t id, struct slice address, bool called_back)
+{
+    if (!peers_is_outbound(p, id)) {
+        if (!called_back)
+            peers_note_source(p, id, address);
+        return;
+    }
+    if (!called_back)
+        lan_report(p, id, LAN_VERIFIED);
+    sender_redial(p->senders[find_sender(p, id)]);
 }
 
 bool peers_is_connected(const struct peers *p, uint64_t id)
@@ -139,10 +139,8 @@ bool peers_is_connected(const struct peers *p, uint64_t id)
 void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, struct buf *out)
 {
     const struct peers_options *opt = &p->opt;
-    const struct pb_member *noted =
-        members_find(state_members(member_state(opt->member)), opt->self);
-    AUTO(mem_free_at)
-    char *urls = noted ? address_join(noted->peer_urls, noted->peer_urls_n) : mem_strdup(opt->urls);
+    AUTO(mem_free_at) char *urls = peers_own_urls(p);
+    bool hides_source = opt->through_ssh || p->is_outbound;
     const struct member_support own = member_support(opt->member, opt->self);
     buf_append_str(out, PEER_PREFACE);
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
@@ -151,7 +149,7 @@ void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, stru
                                            .from = opt->self,
                                            .to = to,
                                            .urls = slice_str(urls),
-                                           .instance = p->opt.sources ? 0 : p->opt.instance,
+                                           .instance = hides_source ? opt->instance : 0,
                                            .for_state = for_state,
                                            .level = own.level,
                                            .founding_level = own.founding},
@@ -179,7 +177,7 @@ static void want(const struct peers *p, struct wanted *v, size_t *n, uint64_t id
  * get the log entry with the new URLs until its replies reach the peer. */
 static void add_own_urls(const struct peers *p, struct wanted *w)
 {
-    const char *own = announced_urls(p, w->id);
+    const char *own = peers_announced_urls(p, w->id);
     if (!own || strcmp(own, w->urls) == 0)
         return;
     char *both = mem_printf("%s,%s", own, w->urls);
@@ -219,6 +217,18 @@ static bool is_wanted(const struct wanted *v, size_t n, uint64_t id)
     return false;
 }
 
+static void review_outbound(struct peers *p)
+{
+    unsigned count = p->is_outbound;
+    for (size_t i = 0; p->is_outbound && i < p->n; i++)
+        count += peers_is_outbound(p, sender_id(p->senders[i]));
+    if (p->opt.on_outbound_members)
+        p->opt.on_outbound_members(p->opt.arg, count);
+    if (p->is_outbound)
+        contacts_update(p);
+    call_back_streams_review(p);
+}
+
 void peers_turn(struct peers *p)
 {
     struct wanted v[PEERS_MAX];
@@ -226,6 +236,7 @@ void peers_turn(struct peers *p)
     if (now == p->seen)
         return;
     p->seen = now;
+    p->is_outbound = is_outbound(p);
     receivers_review(p);
     size_t n = list_wanted(p, v);
     for (size_t i = p->n; i-- > 0;)
@@ -242,6 +253,7 @@ void peers_turn(struct peers *p)
         snapshot_send_set_urls(p, v[i].id, v[i].urls);
         free(v[i].urls);
     }
+    review_outbound(p);
 }
 
 /* ---- Functions for individual peers and snapshots ---- */
@@ -278,9 +290,10 @@ void peers_metrics(const struct peers *p, struct buf *out)
     peer_stats_print(&p->peer_stats_table, p->opt.self, out);
 }
 
-struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate)
+struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate,
+                           bool called_back)
 {
-    return receiver_new(p, address, certificate);
+    return receiver_new(p, address, certificate, called_back);
 }
 
 bool peers_link_at(const struct peers *p, size_t i, struct peers_link *out)
@@ -288,8 +301,10 @@ bool peers_link_at(const struct peers *p, size_t i, struct peers_link *out)
     if (i >= p->n)
         return false;
     uint64_t id = sender_id(p->senders[i]);
-    *out = (struct peers_link){
-        .id = id, .connected = sender_is_up(p->senders[i]), .heard = receivers_include(p, id)};
+    *out = (struct peers_link){.id = id,
+                               .connected = sender_is_up(p->senders[i]),
+                               .heard = receivers_include(p, id),
+                               .between_sites = lan_is_between_sites(p, id)};
     for (size_t k = 0; k < PEERS_REFUSALS_MAX; k++)
         if (p->refusals[k].id == id)
             out->refusal = &p->refusals[k];

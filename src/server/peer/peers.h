@@ -11,9 +11,13 @@
 #include "net/io/address.h"
 #include "net/io/loop.h"
 #include "net/tls/tls.h"
+#include "server/peer/ticket.h"
+
+#define PEERS_CALL_BACK_BYTE ((uint8_t)TICKET_PREFACE[0])
 
 struct peers;
 struct image;
+struct io_conn;
 struct layer;
 struct x509_st;
 
@@ -40,10 +44,23 @@ struct peers_options {
     bool tls_only;   /* never connect to a URL without TLS */
     enum peers_identity identity;
     const char *keys;    /* path of the file of pinned keys (pins.h) */
-    const char *sources; /* path of the file of source addresses; NULL: dial only peer URLs */
+    const char *sources; /* path of the file of source addresses, or NULL */
+    bool through_ssh;    /* the loop dials through SSH, which hides source addresses */
     /* A random number of this process, or 0. SSH hides source addresses, so the other members use
      * it to tell this server from one on a copy of its machine. */
     uint64_t instance;
+
+    /* ---- Outbound members (core/text/outbound.h) ---- */
+
+    const char *contacts;        /* path of the file of reachable members (contacts.h) */
+    struct slice first_contacts; /* after a join, the lines from peers_append_contact */
+    /* Return the lowest protocol layer for a call-back, as the listener on `port` would for an
+     * accepted connection, or NULL. c is NULL for an SSH channel. `address` outlives the layer. */
+    struct layer *(*serve_call_back)(void *arg, uint16_t port, struct io_conn *c,
+                                     struct slice address);
+    /* Reports the number of outbound members, or 0 if this member is not one of them. */
+    void (*on_outbound_members)(void *arg, unsigned count);
+
     /* ---- Snapshots, for a member that is too far behind to catch up from the log ---- */
 
     /* Path prefix for temporary files, on the same file system as the database. */
@@ -101,8 +118,16 @@ bool peers_send_back(struct peers *p, uint64_t to, struct slice message);
 
 /* Return the top protocol layer for an incoming peer connection from which PEER_PREFACE has been
  * read. address is the remote address, for log messages. The address and the certificate (NULL if
- * none was presented) must live as long as the protocol layer. */
-struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate);
+ * none was presented) must live as long as the protocol layer. `called_back` means that this member
+ * has opened the connection at the other member's request. */
+struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate,
+                           bool called_back);
+/* Return true if a connection to a peer URL may be an outbound member's call-back. Its first byte
+ * is then PEERS_CALL_BACK_BYTE, and peers_accept_call_back returns its lowest protocol layer. */
+bool peers_expect_call_backs(const struct peers *p);
+struct layer *peers_accept_call_back(struct peers *p, struct io_conn *c);
+/* Append a member to the lines of peers_options.first_contacts, unless it is outbound. */
+void peers_append_contact(const struct pb_member *m, struct buf *lines);
 
 void peers_metrics(const struct peers *p, struct buf *out);
 

@@ -1,41 +1,30 @@
 #include "server/peer/receiver.h"
 
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
-#include "server/peer/identity.h"
+#include "server/peer/call_back.h"
+#include "server/peer/receiver_inner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-struct receiver {
-    struct layer layer;
-    struct list link; /* node in peers.receivers */
-    struct peers *peers;
-    struct slice address;
-    struct identity_claim claim;
-    struct buf hello; /* the saved hello, while the identity checks are pending */
-    uint64_t from;    /* the peer's member ID; 0 until its hello is accepted */
-    /* The identity checks for the hello are pending, and `deadline` is their timeout. */
-    bool postponed;
-    bool for_state;   /* the connection carries a snapshot */
-    bool has_message; /* a message has arrived after the hello */
-    bool feeding;
-    bool over;             /* the connection was refused or replaced; further input is ignored */
-    struct timer deadline; /* timeout for receiving and checking the hello */
-    uint64_t replied_ns;   /* when this end last sent a message */
-    struct frames in;
-    struct buf out;
-};
 
 static struct receiver *receiver_of(struct layer *l)
 {
     return CONTAINER_OF(l, struct receiver, layer);
 }
 
+static void abandon_tickets(const struct receiver *i)
+{
+    if (i->from != 0 && !i->for_state && !i->over && peers_is_outbound(i->peers, i->from))
+        call_back_abandon(i->peers->call_back, i->from);
+}
+
 static void end_connection(struct receiver *i)
 {
+    abandon_tickets(i);
     i->over = true;
     /* Do not free the input buffer during receiver_feed: the current message may point into it. */
     if (!i->feeding)
@@ -46,8 +35,8 @@ static void end_connection(struct receiver *i)
 
 /* ---- Hello ---- */
 
-static enum rc call_back(struct peers *p, struct identity_claim *claim, struct slice urls,
-                         struct err *why)
+static enum rc dial_stranger(struct peers *p, struct identity_claim *claim, struct slice urls,
+                             struct err *why)
 {
     if (!claim->called_back)
         peers_note_announced(p, claim->member, urls);
@@ -69,7 +58,8 @@ static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice
     enum rc rc = identity_verify(p, claim, why);
     if (rc != RC_OK || !claim->certificate || !identity_is_stranger(p, claim->member))
         return rc;
-    return call_back(p, claim, urls, why);
+    return outbound_in_list(urls) ? identity_verify_name(claim, urls, why)
+                                  : dial_stranger(p, claim, urls, why);
 }
 
 /* Check that the connection comes from the server that answers at the member's peer URL, and not
@@ -77,7 +67,7 @@ static enum rc admit(struct peers *p, struct identity_claim *claim, struct slice
  * the member may have moved while this member was down. */
 static bool confirm_instance(struct receiver *i, const struct peer_hello *h)
 {
-    if (peers_confirm_instance(i->peers, h->from, h->instance))
+    if (outbound_in_list(h->urls) || peers_confirm_instance(i->peers, h->from, h->instance))
         return true;
     if (!peers_is_connected(i->peers, h->from) && identity_holds(i->peers, &i->claim))
         peers_note_announced(i->peers, h->from, h->urls);
@@ -245,7 +235,7 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     if (i->for_state)
         return RC_OK;
     peers_note_announced(p, h.from, h.urls);
-    peers_note_source(p, h.from, i->address);
+    peers_note_hello(p, h.from, i->address, i->called_back);
     member_set_support(p->opt.member, h.from,
                        (struct member_support){a.version, h.level, h.founding_level});
     member_accepted(p->opt.member, h.from);
@@ -437,6 +427,7 @@ static void receiver_closed(struct layer *l, enum rc why)
     struct receiver *i = receiver_of(l);
     if (why != RC_END && i->from != 0 && !i->over)
         peer_stats_of(&i->peers->peer_stats_table, i->from)->receive_failures++;
+    abandon_tickets(i);
     timer_stop(i->peers->env->timers, &i->deadline);
     snapshot_recv_disconnected(i->peers->snapshot_recv, i);
     list_remove(&i->link);
@@ -455,26 +446,21 @@ static void on_deadline(struct timer *t)
         end_connection(i);
 }
 
-struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate)
+struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate,
+                           bool called_back)
 {
     static const struct layer_ops ops = {receiver_feed, receiver_emit, receiver_pending,
                                          receiver_closed, NULL};
     struct receiver *i = mem_zalloc(sizeof(*i));
-    *i = (struct receiver){
-        .layer.ops = &ops, .peers = p, .address = address, .claim.certificate = certificate};
+    *i = (struct receiver){.layer.ops = &ops,
+                           .peers = p,
+                           .address = address,
+                           .claim.certificate = certificate,
+                           .called_back = called_back};
     i->deadline.fire = on_deadline;
     env_after(p->env, &i->deadline, PEER_SILENT_MS * (uint64_t)NS_PER_MS);
     list_add_tail(&p->receivers, &i->link);
     return &i->layer;
-}
-
-void receiver_reply(struct receiver *i, struct slice message)
-{
-    size_t begun = frame_begin(&i->out);
-    buf_append_slice(&i->out, message);
-    frame_end(&i->out, begun);
-    i->replied_ns = env_now_ns(i->peers->env);
-    i->layer.below->wake(i->layer.below);
 }
 
 void receivers_review(struct peers *p)
@@ -486,32 +472,6 @@ void receivers_review(struct peers *p)
         else if (!i->over && i->from != 0 && !may_stay(i))
             end_connection(i);
     }
-}
-
-static struct receiver *find_receiver(const struct peers *p, uint64_t id)
-{
-    list_each (item, &p->receivers) {
-        struct receiver *i = CONTAINER_OF(item, struct receiver, link);
-        if (i->from == id && !i->for_state && !i->over)
-            return i;
-    }
-    return NULL;
-}
-
-bool receivers_include(const struct peers *p, uint64_t id)
-{
-    return find_receiver(p, id);
-}
-
-/* Use at most half of the reply buffer, so that there is always room to answer pings. */
-bool peers_send_back(struct peers *p, uint64_t to, struct slice message)
-{
-    struct receiver *i = find_receiver(p, to);
-    if (!i || !i->has_message || message.n > PEER_HELLO_BYTES_MAX ||
-        i->out.n > RECEIVER_UNREAD_MAX / 2)
-        return false;
-    receiver_reply(i, message);
-    return true;
 }
 
 void receivers_close(struct peers *p)

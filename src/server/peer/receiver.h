@@ -22,7 +22,8 @@
 /* While bytes arrive, the sender gets a reply at least this often. */
 #define RECEIVER_PROGRESS_MS 2000u
 
-struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate);
+struct layer *receiver_new(struct peers *p, struct slice address, struct x509_st *certificate,
+                           bool called_back);
 /* Send a reply on the incoming connection. */
 void receiver_reply(struct receiver *i, struct slice message);
 /* Close the connections of members that have left the cluster or failed an identity check, and
@@ -30,6 +31,11 @@ void receiver_reply(struct receiver *i, struct slice message);
 void receivers_review(struct peers *p);
 /* Return true if an accepted connection from this member is open. */
 bool receivers_include(const struct peers *p, uint64_t id);
+/* Like receivers_include, but only if that member has dialed the connection itself. */
+bool receivers_include_dialed(const struct peers *p, uint64_t id);
+/* Send a message back on the member's accepted connection. Returns false if there is none, or if
+ * the member does not read. */
+bool receivers_reply(struct peers *p, uint64_t to, struct slice message);
 /* Close all incoming peer connections. */
 void receivers_close(struct peers *p);
 

@@ -75,7 +75,7 @@ static void back_off(struct sender *o, const char *why)
     /* `guessing` means that the failed attempt dialed the peer's last known IP address. Clear it if
      * the state is still SENDER_BACKOFF, because nothing was dialed this time. */
     o->guessing = o->guessing && o->state != SENDER_BACKOFF;
-    if (!o->snapshot_send)
+    if (!o->snapshot_send && (o->state == SENDER_ACTIVE || !lan_is_between_sites(o->peers, o->id)))
         count_disconnect(o);
     buf_fini(&o->out);
     o->state = SENDER_BACKOFF;
@@ -141,6 +141,7 @@ static void become_active(struct sender *o)
     struct peers *p = o->peers;
     o->state = SENDER_ACTIVE;
     o->guessing = false;
+    sender_report_lan(o, LAN_VERIFIED);
     sender_retry_reset(o);
     sender_liveness_start(o);
     if (o->snapshot_send) {
@@ -168,6 +169,8 @@ static enum rc take_reverse_message(struct sender *o, struct slice message)
     struct peers *p = o->peers;
     struct err err = {0};
     unsigned kind = message.n > 0 ? message.p[0] : PEER_PING;
+    if (kind == TICKET_REQUEST)
+        return sender_call_back(o, message);
     if (kind != ANSWER && (kind != RENEW || identity_is_stranger(p, o->id)))
         return RC_OK;
     enum rc rc = member_receive(p->opt.member, o->id, message, &err);
@@ -241,11 +244,14 @@ static struct layer *begin_handshake(struct sender *o, const struct x509_st *cer
 
 static struct layer *on_secure(void *arg, const struct tls_peer *peer)
 {
+    if (peer->certificate)
+        sender_report_lan(arg, LAN_VERIFIED);
     return begin_handshake(arg, peer->certificate);
 }
 
 static void on_insecure(void *arg, const struct tls_failure *failure)
 {
+    sender_report_lan(arg, LAN_STRANGER);
     back_off(arg, failure->why);
 }
 
@@ -274,8 +280,9 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice addre
 static void on_no_connection(void *arg, enum rc rc, const char *why)
 {
     struct sender *o = arg;
-    (void)rc;
     o->dial = NULL;
+    if (rc == RC_FOREIGN || rc == RC_NOT_FOUND) /* the host key is wrong, or is not known */
+        sender_report_lan(o, rc == RC_FOREIGN ? LAN_STRANGER : LAN_NOT_TRIED);
     back_off(o, why);
 }
 

@@ -51,7 +51,8 @@ void sender_follow(struct sender *o, bool moved);
  */
 void sender_note_return(struct sender *o, uint64_t instance);
 void sender_reconnect(struct sender *o);
-void sender_hurry(struct sender *o); /* ends the pause before the next attempt */
+void sender_hurry(struct sender *o);  /* ends the pause before the next attempt */
+void sender_redial(struct sender *o); /* also gives up an attempt that has not connected yet */
 void sender_wake(struct sender *o);
 /* Send a message. It is dropped if there is no connection. */
 void sender_send(struct sender *o, struct slice message);

@@ -3,7 +3,9 @@
 
 #include "core/base/ip.h"
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "core/text/url_split.h"
+#include "server/peer/call_back_stream.h"
 
 #include <stdio.h>
 
@@ -25,27 +27,73 @@ const char *sender_choose_url(struct sender *o)
     return NULL;
 }
 
-void sender_dial(struct sender *o, struct io_dial_options callbacks)
+static bool is_outbound(const struct conf_url *url)
+{
+    return outbound_is_host(slice_str(url->host));
+}
+
+/* Return the address to dial instead of the URL's host, or NULL. Sets o->guessing. */
+static const char *choose_address(struct sender *o, const struct conf_url *url)
+{
+    struct peers *p = o->peers;
+    if (is_outbound(url)) {
+        const char *lan = lan_choose(p, o->id, !o->snapshot_send);
+        o->guessing = lan && lan_is_between_sites(p, o->id);
+        return lan;
+    }
+    const char *source = p->opt.through_ssh ? NULL : peers_source(p, o->id);
+    o->guessing = !o->guessing && source && !conf_url_is_socket(url) && !ip_is_address(url->host);
+    return o->guessing ? source : NULL;
+}
+
+static struct io_dial_options target_of(const struct sender *o, char port[8])
 {
     const struct conf_url *url = sender_url(o);
+    snprintf(port, 8, "%u", url->port);
+    return (struct io_dial_options){.path = conf_url_is_socket(url) ? url->path : NULL,
+                                    .host = url->host,
+                                    .address = *o->via ? o->via : NULL,
+                                    .port = port};
+}
+
+void sender_dial(struct sender *o, struct io_dial_options callbacks)
+{
     char port[8];
-    bool socket = conf_url_is_socket(url);
-    snprintf(port, sizeof(port), "%u", url->port);
-    const char *source = peers_source(o->peers, o->id);
-    o->guessing = !o->guessing && source && !socket && !ip_is_address(url->host);
+    const char *address = choose_address(o, sender_url(o));
+    snprintf(o->via, sizeof(o->via), "%s", address ? address : "");
+    if (!address && lan_is_between_sites(o->peers, o->id) && is_outbound(sender_url(o))) {
+        o->next++; /* a member that is becoming reachable has a second URL */
+        snprintf(o->last_error, sizeof(o->last_error),
+                 "both members are outbound members, and share no LAN");
+        sender_start_timer(o, SENDER_BACKOFF_MS_MAX);
+        return;
+    }
     o->state = SENDER_CONNECTING;
     o->explained = false;
     o->trust = TRUST_PENDING;
-    o->dial = io_dial(
-        o->peers->opt.loop,
-        &(struct io_dial_options){.path = socket ? url->path : NULL,
-                                  .host = o->guessing ? source : url->host,
-                                  .port = port,
-                                  .timeout_ms = o->guessing ? SENDER_SOURCE_MS : SENDER_DIAL_MS,
-                                  .stall_ms = SENDER_SILENT_MS,
-                                  .arg = o,
-                                  .on_connect = callbacks.on_connect,
-                                  .on_fail = callbacks.on_fail});
+    struct io_dial_options opt = target_of(o, port);
+    opt.timeout_ms = o->guessing && !is_outbound(sender_url(o)) ? SENDER_SOURCE_MS : SENDER_DIAL_MS;
+    opt.stall_ms = SENDER_SILENT_MS;
+    opt.arg = o;
+    opt.on_connect = callbacks.on_connect;
+    opt.on_fail = callbacks.on_fail;
+    o->dial = io_dial(o->peers->opt.loop, &opt);
+}
+
+void sender_report_lan(struct sender *o, enum lan_result result)
+{
+    if (*o->via && is_outbound(sender_url(o)))
+        lan_report(o->peers, o->id, result);
+}
+
+/* The new connection goes where this one went. A member that has itself called back is not dialed,
+ * because the two members would otherwise ask each other without end. */
+enum rc sender_call_back(struct sender *o, struct slice request)
+{
+    char port[8];
+    if (is_outbound(sender_url(o)) && !*o->via)
+        return RC_OK;
+    return call_back_stream_open(o->peers, o->id, target_of(o, port), request);
 }
 
 void sender_stop_dialling(struct sender *o)
@@ -61,7 +109,7 @@ void sender_stop_dialling(struct sender *o)
  * wording. */
 void sender_log_address(struct sender *o, const struct conf_url *url, struct slice address)
 {
-    if (conf_url_is_socket(url) || ip_is_address(url->host) ||
+    if (conf_url_is_socket(url) || ip_is_address(url->host) || is_outbound(url) ||
         slice_eq(address, slice_str(o->address)))
         return;
     snprintf(o->address, sizeof(o->address), "%.*s", (int)address.n, (const char *)address.p);
@@ -141,4 +189,10 @@ void sender_hurry(struct sender *o)
 {
     if (o->state == SENDER_BACKOFF)
         sender_start_timer(o, 0);
+}
+
+void sender_redial(struct sender *o)
+{
+    sender_stop_dialling(o);
+    sender_hurry(o);
 }

@@ -32,6 +32,8 @@ struct sender {
     /* the last attempt dialed the peer's source address instead of its URL, and has not
      * succeeded */
     bool guessing;
+    /* the address that the last attempt has dialed instead of the URL's host, or "" */
+    char via[PEER_SOURCE_MAX + 1];
     enum sender_trust trust;
     struct identity_claim claim; /* owns a reference to claim.certificate */
     struct io_dial *dial;
@@ -72,8 +74,13 @@ static inline void sender_hang_up(struct sender *o)
 
 /* Skip the URLs that may not be used. Returns NULL, or the reason why no URL can be dialed. */
 const char *sender_choose_url(struct sender *o);
-/* Begin to connect. Only on_connect and on_fail of `callbacks` are used; their argument is o. */
+/* Begin to connect, unless the member is at another site. Only on_connect and on_fail of
+ * `callbacks` are used; their argument is o. */
 void sender_dial(struct sender *o, struct io_dial_options callbacks);
+/* Report the result of an attempt, if it went to an outbound member's LAN address. */
+void sender_report_lan(struct sender *o, enum lan_result result);
+/* Handle the member's request for a call-back. */
+MUST_USE enum rc sender_call_back(struct sender *o, struct slice request);
 void sender_stop_dialling(struct sender *o);
 void sender_log_address(struct sender *o, const struct conf_url *url, struct slice address);
 

@@ -26,7 +26,7 @@ void sender_log_failure(struct sender *o, const char *why)
 void sender_retry_later(struct sender *o, const char *why)
 {
     if (o->guessing) {
-        sender_start_timer(o, 0);
+        sender_start_timer(o, peers_is_outbound(o->peers, o->id) ? SENDER_BACKOFF_MS_MAX : 0);
         return;
     }
     if (o->quick_retries > 0) {

@@ -70,7 +70,7 @@ static void on_written(struct job *job)
 {
     struct sources_job *j = CONTAINER_OF(job, struct sources_job, job);
     j->peers->sources_job = NULL;
-    if (j->outdated && j->peers->opt.sources)
+    if (j->outdated)
         save(j->peers);
     buf_fini(&j->lines);
     free(j);
@@ -92,6 +92,6 @@ void sources_store(struct peers *p, const struct peer_source *s)
     p->sources[slot_of(p, s->id)] = *s;
     if (p->sources_job)
         p->sources_job->outdated = true;
-    else
+    else if (p->opt.sources)
         save(p);
 }

@@ -5,6 +5,7 @@
 #include "core/cli/time_arg.h"
 #include "core/os/atomic_file.h"
 #include "core/text/encoding.h"
+#include "core/text/outbound.h"
 #include "core/text/url.h"
 #include "core/text/utf8.h"
 
@@ -20,6 +21,11 @@ static enum rc check_url(struct slice text, bool tls_only, struct err *why)
         return rc;
     if (!conf_url_is_socket(&url) && (!*url.host || url.port == 0))
         return err_set(why, RC_INVALID, "%s needs a host and a port", url.text);
+    if (outbound_is_host(slice_str(url.host)))
+        return err_set(why, RC_INVALID,
+                       "%s names an outbound member, which a members file cannot manage: use an "
+                       "address that the other members can dial",
+                       url.text);
     if (tls_only && !conf_url_is_tls(&url))
         return err_set(why, RC_INVALID,
                        "%s does not use TLS, but this server requires peer certificates: use an "

@@ -42,8 +42,7 @@ static enum rc ask_others(struct first_start *f, enum join_outcome *outcome, str
     rc = peer_transport_load_tls(f->peer_transport, f->peers, err);
     if (rc != RC_OK)
         return rc;
-    rc = joins(conf) ? join_ask(conf, f->peer_transport->tls, f->id, err)
-                     : join_check_new(conf, f->peer_transport->tls, f->id, outcome, err);
+    rc = joins(conf) ? join_ask(f, err) : join_check_new(f, outcome, err);
     return rc == RC_OK && *outcome != JOIN_ADDED ? join_await(f, outcome, err) : rc;
 }
 

@@ -60,9 +60,10 @@ static enum rc refuse_lost(const struct conf *conf, const struct remote_members 
 
 /* ---- Joining an existing cluster ---- */
 
-static enum rc take_identity(const struct conf *conf, const struct remote_members *r,
-                             struct identity *id, struct err *err)
+static enum rc take_identity(struct first_start *f, const struct remote_members *r, struct err *err)
 {
+    const struct conf *conf = f->conf;
+    struct identity *id = f->id;
     bool matched[CONF_MEMBERS_MAX] = {0};
     /* Skip the comparison with --initial-cluster if the cluster is still growing. This server was
      * then added with `member add`, but has --initial-cluster-state=new and may list all planned
@@ -94,6 +95,9 @@ static enum rc take_identity(const struct conf *conf, const struct remote_member
     }
     id->cluster_id = r->cluster;
     id->member_id = member;
+    buf_clear(&f->peer_transport->first_contacts);
+    for (size_t i = 0; i < r->n; i++)
+        peers_append_contact(&r->v[i], &f->peer_transport->first_contacts);
     return RC_OK;
 }
 
@@ -125,8 +129,11 @@ static void ask_other_members(const struct starter *s, struct tls *tls, struct r
     }
 }
 
-enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, struct err *err)
+enum rc join_ask(struct first_start *f, struct err *err)
 {
+    const struct conf *conf = f->conf;
+    struct tls *tls = f->peer_transport->tls;
+    struct identity *id = f->id;
     AUTO(remote_members_fini) struct remote_members r = {0};
     struct err why = {0};
     enum rc rc = remote_members_fetch(&(struct remote_members_query){conf, tls, ASK_MS}, &r, &why);
@@ -148,7 +155,7 @@ enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id, 
     if (!find_self(&s, &r))
         ask_other_members(&s, tls, &r);
     const struct pb_member *self = find_self(&s, &r);
-    return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(conf, &r, id, err);
+    return has_run(self) ? refuse_lost(conf, &r, self, id, err) : take_identity(f, &r, err);
 }
 
 /* ---- Bootstrapping a new cluster ---- */
@@ -196,9 +203,11 @@ static bool concerns_founder(void *arg, const struct remote_members *r)
     return self && (has_same_token(s->conf, r) || (!has_run(self) && !has_only_founders(r)));
 }
 
-enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
-                       enum join_outcome *out, struct err *err)
+enum rc join_check_new(struct first_start *f, enum join_outcome *out, struct err *err)
 {
+    const struct conf *conf = f->conf;
+    struct tls *tls = f->peer_transport->tls;
+    struct identity *id = f->id;
     AUTO(remote_members_fini) struct remote_members r = {0};
     struct starter s = {conf, id};
     struct err why = {0};
@@ -214,7 +223,7 @@ enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity
     if (has_run(self))
         return refuse_lost(conf, &r, self, id, err);
     bool founds = r.cluster == id->cluster_id && (!self || self->id == id->member_id);
-    rc = founds ? RC_OK : take_identity(conf, &r, id, err);
+    rc = founds ? RC_OK : take_identity(f, &r, err);
     if (rc == RC_OK)
         *out = founds ? JOIN_FOUNDER : JOIN_ADDED;
     return rc;
@@ -290,7 +299,7 @@ enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *er
         bool prevented = any_server(&prevents, &r);
         if (prevented && was_added(&s, &r)) {
             *out = JOIN_ADDED;
-            return take_identity(conf, &r, f->id, err);
+            return take_identity(f, &r, err);
         }
         if (!prevented && any_server(&permits, &r))
             return RC_OK;

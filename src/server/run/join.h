@@ -19,13 +19,11 @@ enum join_outcome {
 
 /* Join with --initial-cluster-state=existing: compare the running cluster's members with
  * --initial-cluster, as etcd does, and adopt the ID that `member add` assigned. */
-MUST_USE enum rc join_ask(const struct conf *conf, struct tls *tls, struct identity *id,
-                          struct err *err);
+MUST_USE enum rc join_ask(struct first_start *f, struct err *err);
 /* Check a first start with --initial-cluster-state=new. Returns RC_FOREIGN if this member has run
  * before and has lost its data, or if another member is an etcd server. A running cluster with a
  * different token is ignored, on the assumption that it is being replaced. */
-MUST_USE enum rc join_check_new(const struct conf *conf, struct tls *tls, struct identity *id,
-                                enum join_outcome *out, struct err *err);
+MUST_USE enum rc join_check_new(struct first_start *f, enum join_outcome *out, struct err *err);
 /* After join_check_new, wait while a listed server is in a cluster that lacks this member. Returns
  * RC_CANCELED after a signal. */
 MUST_USE enum rc join_await(struct first_start *f, enum join_outcome *out, struct err *err);

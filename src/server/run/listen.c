@@ -85,6 +85,18 @@ static const struct members *list_members(void *arg, uint64_t *self)
     return s->open.services.api ? state_members(member_state(s->open.member)) : NULL;
 }
 
+static bool expects_call_backs(void *arg)
+{
+    const struct peers *peers = ((struct server *)arg)->peer_transport.peers;
+    return peers && peers_expect_call_backs(peers);
+}
+
+static struct layer *on_call_back(void *arg, const struct http_peer *peer)
+{
+    struct peers *peers = ((struct server *)arg)->peer_transport.peers;
+    return peers ? peers_accept_call_back(peers, peer->conn) : NULL;
+}
+
 enum rc server_listen(struct server *s, struct err *err)
 {
     bool apart = s->conf->listen_client_http_urls.n > 0;
@@ -92,10 +104,13 @@ enum rc server_listen(struct server *s, struct err *err)
     opt.loop = s->loop;
     opt.arg = s;
     opt.roles[LISTENERS_PEER].serve = on_peer;
+    opt.roles[LISTENERS_PEER].diversion =
+        (struct listeners_diversion){expects_call_backs, PEERS_CALL_BACK_BYTE, on_call_back};
     opt.roles[LISTENERS_METRICS].serve = on_metrics;
     opt.roles[LISTENERS_CLIENT_HTTP].serve = on_http_client;
     opt.roles[LISTENERS_CLIENT].serve = apart ? on_grpc_client : on_client;
     s->peer_transport.arg = s;
+    s->peer_transport.listeners = &s->listeners;
     s->peer_transport.serve = on_peer_client;
     s->peer_transport.serve_probe = on_probe;
     outbound_streams_init(&s->streams,

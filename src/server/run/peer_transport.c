@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/text/host_pattern.h"
+#include "core/text/outbound.h"
 #include "db/lmdb/image.h"
 #include "etcd/client/discover.h"
 #include "etcd/conf/options.h"
@@ -12,6 +13,7 @@
 #include "server/datadir/install.h"
 #include "server/peer/sniff.h"
 #include "ssh/client/bastion.h"
+#include "ssh/client/pause.h"
 
 #include <stdlib.h>
 
@@ -80,6 +82,11 @@ enum rc peer_transport_check_switch(const struct conf *conf, struct err *err)
         return err_set(err, RC_INVALID,
                        "cannot switch from etcd with --members-file: keep etcd's flags until all "
                        "members have taken over");
+    if (conf_peers_is_outbound(conf))
+        return err_set(err, RC_INVALID,
+                       "cannot switch from etcd as an outbound member (%s): keep etcd's peer URL "
+                       "until all members have taken over",
+                       conf->initial_advertise_peer_urls.v[0].text);
     if (identity_kind(conf) == PEERS_IDENTITY_OFF)
         return RC_OK;
     return err_set(err, RC_INVALID,
@@ -109,7 +116,7 @@ static struct layer *on_known(void *arg, bool member)
      * renewals, and no log entries. */
     if (member && c->peer.conn)
         io_conn_limit_backoff(c->peer.conn);
-    return member ? peers_accept(o->peers, c->peer.address, c->certificate)
+    return member ? peers_accept(o->peers, c->peer.address, c->certificate, c->peer.called_back)
                   : o->serve(o->arg, &c->peer);
 }
 
@@ -168,42 +175,64 @@ static void on_foreign(void *arg, uint64_t cluster, uint64_t to, struct slice ur
         o->on_foreign(o->foreign_arg, cluster, to, urls);
 }
 
+static struct layer *serve_call_back(void *arg, uint16_t port, struct io_conn *c,
+                                     struct slice address)
+{
+    const struct peer_transport *o = arg;
+    return listeners_adopt(o->listeners, port,
+                           &(struct http_peer){.address = address, .called_back = true, .conn = c});
+}
+
+static void on_outbound_members(void *arg, unsigned count)
+{
+    (void)arg;
+    pause_share_address(count);
+}
+
 /* Choose the random number that lets peers distinguish this server from a clone of its machine
  * (peers_options.instance). Return 0 if the server listens on a specific IP address, because it
- * then cannot start on a clone. */
+ * then cannot start on a clone. An outbound member always has a number. */
 static uint64_t choose_instance(const struct peer_transport *o)
 {
     const struct conf_urls *urls = &o->conf->listen_peer_urls;
     bool starts_anywhere =
         urls->n > 0 && !conf_url_is_socket(urls->v) && strcmp(urls->v->host, "0.0.0.0") == 0;
-    return *o->conf->pki && starts_anywhere ? rng_u64(io_loop_env(o->loop)->rng) | 1 : 0;
+    bool is_outbound = outbound_in_list(slice_str(o->id->address));
+    return is_outbound || (*o->conf->pki && starts_anywhere)
+               ? rng_u64(io_loop_env(o->loop)->rng) | 1
+               : 0;
 }
 
 void peer_transport_open(struct peer_transport *o)
 {
     static const struct peers_images images = {image_open, image_read, image_close, image_verify};
     datadir_sweep(o->dir, io_loop_env(o->loop)->disk);
-    o->peers = peers_new(&(struct peers_options){
-        .loop = o->loop,
-        .member = o->member,
-        .cluster = o->id->cluster_id,
-        .self = o->id->member_id,
-        .urls = o->id->address,
-        .tls = o->tls,
-        .tls_only = conf_peers_need_certificates(o->conf),
-        .identity = identity_kind(o->conf),
-        .keys = o->dir->keys,
-        .sources = *o->conf->ssh_url || o->has_route ? NULL : o->dir->sources,
-        .instance = choose_instance(o),
-        .spool = o->dir->spool,
-        .rate = o->conf->snapshot_send_rate,
-        .storage = o->storage,
-        .images = &images,
-        .repairs = o->repairs,
-        .arg = o,
-        .adopt = adopt,
-        .on_state = on_state,
-        .on_removed = on_removed,
-        .on_stop = on_stop,
-        .on_foreign = on_foreign});
+    o->peers = peers_new(&(struct peers_options){.loop = o->loop,
+                                                 .member = o->member,
+                                                 .cluster = o->id->cluster_id,
+                                                 .self = o->id->member_id,
+                                                 .urls = o->id->address,
+                                                 .tls = o->tls,
+                                                 .tls_only = conf_peers_need_certificates(o->conf),
+                                                 .identity = identity_kind(o->conf),
+                                                 .keys = o->dir->keys,
+                                                 .sources = o->dir->sources,
+                                                 .through_ssh = *o->conf->ssh_url || o->has_route,
+                                                 .contacts = o->dir->contacts,
+                                                 .first_contacts = buf_slice(&o->first_contacts),
+                                                 .serve_call_back = serve_call_back,
+                                                 .on_outbound_members = on_outbound_members,
+                                                 .instance = choose_instance(o),
+                                                 .spool = o->dir->spool,
+                                                 .rate = o->conf->snapshot_send_rate,
+                                                 .storage = o->storage,
+                                                 .images = &images,
+                                                 .repairs = o->repairs,
+                                                 .arg = o,
+                                                 .adopt = adopt,
+                                                 .on_state = on_state,
+                                                 .on_removed = on_removed,
+                                                 .on_stop = on_stop,
+                                                 .on_foreign = on_foreign});
+    buf_fini(&o->first_contacts);
 }

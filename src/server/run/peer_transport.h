@@ -4,7 +4,7 @@
 #ifndef MOAT_SERVER_RUN_PEER_TRANSPORT_H
 #define MOAT_SERVER_RUN_PEER_TRANSPORT_H
 
-#include "daemon/listen/tls_config.h"
+#include "daemon/listen/listeners.h"
 #include "etcd/conf/conf.h"
 #include "net/http/http.h"
 #include "server/datadir/datadir.h"
@@ -18,6 +18,8 @@ struct peer_transport {
     const struct conf *conf;
     const struct identity *id;
     const struct datadir *dir;
+    const struct listeners *listeners;
+    struct buf first_contacts; /* see struct peers_options; the server frees it when it stops */
     struct storage *storage;
     struct member *member;
     bool repairs;    /* see struct peers_options */

@@ -1,5 +1,6 @@
 #include "server/run/remote_members.h"
 
+#include "core/text/outbound.h"
 #include "db/snapshot/member_json.h"
 #include "etcd/conf/cluster.h"
 #include "etcd/conf/peers.h"
@@ -151,9 +152,12 @@ static enum rc ask_all(struct asking *a, struct remote_members *out, struct err 
         const struct conf_member *m = &conf->members[i];
         bool self = strcmp(m->name, conf->name) == 0;
         for (size_t k = 0; !self && k < m->peer_urls.n && !is_final(rc); k++)
-            rc = consult_peer(a, &m->peer_urls.v[k], out, why);
+            if (!outbound_is_host(slice_str(m->peer_urls.v[k].host)))
+                rc = consult_peer(a, &m->peer_urls.v[k], out, why);
     }
-    return rc == RC_OK ? rc : err_set(why, rc, "--initial-cluster names no other member");
+    return rc == RC_OK
+               ? rc
+               : err_set(why, rc, "--initial-cluster names no other member that can be dialed");
 }
 
 enum rc remote_members_fetch(const struct remote_members_query *query, struct remote_members *out,

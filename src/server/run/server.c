@@ -112,6 +112,7 @@ static enum rc stop(void *arg, enum rc rc)
     tls_config_close(&s->clients);
     tls_config_close(&s->peers);
     tls_destroy(s->peer_transport.tls);
+    buf_fini(&s->peer_transport.first_contacts);
     reconciling_fini(&s->reconciling);
     audit_log_close(s->audit);
     cluster_log_fini(&s->cluster_log);

@@ -7,6 +7,7 @@
 #include "core/env/metrics.h"
 #include "db/state/members.h"
 #include "server/v3/access.h"
+#include "server/v3/outbound_urls.h"
 #include "server/v3/peer_url.h"
 #include "wire/raft_request.h"
 
@@ -339,6 +340,16 @@ static bool is_dialable(const struct api *a, const struct pb_member *m, struct c
                                              "to peers only over TLS: use an https peer URL");
 }
 
+static bool suits_outbound(struct api *a, const struct pb_member *m, struct cluster_refusal *why)
+{
+    struct err err = {0};
+    if (outbound_urls_check(a, m, &err) == RC_OK)
+        return true;
+    buf_clear(&a->missing);
+    buf_append(&a->missing, err.text, strlen(err.text) + 1);
+    return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
+}
+
 static bool refuse_manual_change(struct api *a, struct cluster_refusal *why)
 {
     buf_clear(&a->missing);
@@ -363,7 +374,7 @@ bool cluster_change(struct api *a, uint32_t field, struct pb_member *member, str
     if (field == RAFT_REQUEST_MEMBER_UPDATE && !fits(member->peer_urls, member->peer_urls_n, why))
         return false;
     if ((field == RAFT_REQUEST_MEMBER_ADD || field == RAFT_REQUEST_MEMBER_UPDATE) &&
-        !is_dialable(a, member, why))
+        !(is_dialable(a, member, why) && suits_outbound(a, member, why)))
         return false;
     if (field == RAFT_REQUEST_MEMBER_ADD) {
         if (!has_room(a, why) || !may_add(a, &arena, member->is_learner, why))

@@ -18,6 +18,7 @@ lib = static_library(folder.underscorify(), files(
   'level.c',
   'limits.c',
   'lock.c',
+  'outbound_urls.c',
   'lock_waiter.c',
   'maintenance.c',
   'methods.c',

@@ -174,7 +174,8 @@ struct inspect_summary node_data_summarize(struct node *n)
 static bool is_other_file(const char *name)
 {
     static const char *const own[] = {
-        "db", "db-lock", "db.unused", "db.unused-lock", "peer-addresses", "peer-keys", "wal"};
+        "db",        "db-lock", "db.unused", "db.unused-lock", "peer-addresses", "peer-contacts",
+        "peer-keys", "wal"};
     for (size_t i = 0; i < ARRAY_LEN(own); i++)
         if (strcmp(name, own[i]) == 0)
             return false;

@@ -125,9 +125,12 @@ static void *route_dial(struct io_route *r, const struct io_dial_options *opt)
     struct bastion *b = bastion_of(r);
     struct bastion_dial *d = mem_alloc(sizeof(*d));
     *d = (struct bastion_dial){.opt = *opt};
+    if (opt->address && !b->has_list) /* only a list of hosts has the key for the name */
+        d->opt.host = opt->address;
     bool needs_session = choose_ssh_host(b, d) == RC_OK && b->command.n == 0;
     struct bastion_host *h = needs_session ? admit_host(b, d) : NULL;
     if (h) {
+        snprintf(h->address, sizeof(h->address), "%s", opt->address ? opt->address : "");
         bastion_host_dial(h, d);
     } else {
         list_add_tail(&b->deferred, &d->item);

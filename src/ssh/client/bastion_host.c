@@ -172,7 +172,7 @@ static void shorten_timeouts(struct sshconf_host *host, struct link_options *opt
     host->alive_interval_s = (uint32_t)min_u64(host->alive_interval_s, BASTION_PEER_PROBE_S);
     host->alive_count_max = (uint32_t)min_u64(host->alive_count_max, BASTION_PEER_PROBES);
     bool is_direct = !host->jump && !host->proxy_command && !host->proxy_url;
-    if (is_direct && ip_is_address(host->hostname))
+    if (is_direct && ip_is_address(host->dial_name ? host->dial_name : host->hostname))
         opt->dial_timeout_s = BASTION_PEER_CONNECT_S;
 }
 
@@ -217,6 +217,8 @@ void bastion_host_log_in(struct bastion_host *h)
     }
     struct link_options opt = {
         b->loop, h->settings.host, b->keyring, &ops, h, .unsent_max = BASTION_UNSENT_MAX};
+    if (b->has_list && *h->address)
+        h->settings.host->dial_name = arena_string(&h->settings.arena, slice_str(h->address));
     if (b->per_host && b->unattended)
         shorten_timeouts(h->settings.host, &opt);
     h->link = link_open(&opt);

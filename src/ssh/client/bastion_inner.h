@@ -7,6 +7,7 @@
 #define MOAT_SSH_CLIENT_BASTION_INNER_H
 
 #include "core/base/backoff.h"
+#include "core/base/ip.h"
 #include "net/io/dial.h"
 #include "ssh/client/bastion.h"
 #include "ssh/client/host_list.h"
@@ -100,6 +101,7 @@ struct bastion_host {
     struct list item;
     struct bastion *bastion;
     char name[ADDRESS_NAME_MAX];
+    char address[IP_TEXT_MAX]; /* where to connect (io_dial_options.address), or "" */
     struct bastion_settings settings;
     /* The previous settings. They are kept because a link to a jump host still uses them briefly
      * after the main link has closed. */

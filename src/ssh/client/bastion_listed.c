@@ -1,5 +1,6 @@
 /* The rules for a host from a host list (ssh/client/host_list.h): whether its key is known, what a
  * failed login means, and when a session has to be replaced. */
+#include "core/text/outbound.h"
 #include "ssh/client/bastion_inner.h"
 #include "ssh/client/pause.h"
 #include "ssh/proto/revoked.h"
@@ -16,6 +17,8 @@ enum rc bastion_listed_admit(struct bastion_host *h, struct sshconf_host *settin
         l->unlisted_ns = 0;
         return RC_OK;
     }
+    if (outbound_is_host(slice_str(h->name))) /* a stranger may have the address on this LAN */
+        return err_set(err, RC_NOT_FOUND, "ssh: no host key is known for %s", h->name);
     if (!l->unlisted_ns)
         l->unlisted_ns = now_ns(h);
     settings->any_host_key =

@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/metric.h"
 #include "core/cli/environment.h"
+#include "core/text/outbound.h"
 #include "net/io/address.h"
 #include "ssh/client/bastion.h"
 
@@ -24,6 +25,7 @@ static struct {
     pthread_mutex_t lock;
     struct history hosts[BASTION_HOSTS_MAX];
     size_t n;
+    unsigned sharers;
 } table; /* a mutex that is all zero is unlocked */
 
 /* Lock the table and return the host's history. In a full table, a new host replaces the one that
@@ -68,6 +70,7 @@ struct pause pause_begin(struct env *env, const struct pause_attempt *a)
     const uint64_t now_ns = env_now_ns(env);
     struct history *h = lock_history(a->name);
     h->retry.host = pause_host_kind(a->host, h->seen);
+    h->retry.sharers = outbound_is_host(slice_str(a->name)) ? 0 : table.sharers;
     if (h->retry.failures > 0 && a->stamp != h->stamp)
         ssh_retry_wake(&h->retry, SSH_SIGN_CHANGED, now_ns);
     struct pause p = {max_u64(ssh_retry_due_ns(&h->retry, a->share), now_ns) - now_ns, h->failure};
@@ -94,6 +97,13 @@ bool pause_is_over(struct env *env, const char *name, enum ssh_retry_share share
     bool is_over = ssh_retry_due_ns(&lock_history(name)->retry, share) <= env_now_ns(env);
     unlock();
     return is_over;
+}
+
+void pause_share_address(unsigned sharers)
+{
+    (void)pthread_mutex_lock(&table.lock);
+    table.sharers = sharers;
+    unlock();
 }
 
 void pause_wake(struct env *env, const char *name, enum ssh_retry_sign sign)

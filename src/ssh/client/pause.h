@@ -36,6 +36,8 @@ void pause_end(struct env *env, const char *name, struct link_outcome outcome,
                const struct err *failure);
 /* Report whether pause_begin would admit an attempt with the same stamp. */
 bool pause_is_over(struct env *env, const char *name, enum ssh_retry_share share);
+/* Set ssh_retry.sharers for all hosts but the outbound members, which are reached without a NAT. */
+void pause_share_address(unsigned sharers);
 /* Call ssh_retry_wake for the host. */
 void pause_wake(struct env *env, const char *name, enum ssh_retry_sign sign);
 

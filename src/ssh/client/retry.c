@@ -77,6 +77,18 @@ static uint64_t quick_pause_ms(const struct ssh_retry *r)
     return ms / 2 + ms * r->jitter / 2000;
 }
 
+/* A host that returns cannot connect to an outbound member to end its pause. The first attempts are
+ * therefore spread over the time that a server needs to start after its sshd. */
+static uint64_t outbound_due_ns(const struct ssh_retry *r)
+{
+    const uint32_t burst = (uint32_t)max_u64(SSH_RETRY_BURST / r->sharers, 1);
+    if (r->answered_failures < min_u64(burst, SSH_RETRY_BURST - 1))
+        return max_u64(after(r->begun_ns, SSH_RETRY_OUTBOUND_MS), burst_due_ns(r));
+    const uint64_t ms = (uint64_t)SSH_RETRY_MEMBER_MS * r->sharers;
+    return max_u64(after(r->begun_ns, ms + ms * r->jitter / 10000),
+                   after(r->attempts_ns[burst - 1], SSH_RETRY_WINDOW_MS));
+}
+
 uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
 {
     if (r->failures == 0)
@@ -85,6 +97,8 @@ uint64_t ssh_retry_due_ns(const struct ssh_retry *r, enum ssh_retry_share share)
         return refusal_due_ns(r, &shares[share]);
     if (is_quick(r))
         return r->woken ? 0 : after(r->ended_ns, quick_pause_ms(r));
+    if (r->sharers > 0 && r->result != SSH_ATTEMPT_UNANSWERED)
+        return outbound_due_ns(r);
     /* A block ends only when the machine's programs together are slow enough. */
     bool is_long = r->ended_ns - r->failing_ns >= (uint64_t)SSH_RETRY_LONG_S * NS_PER_S;
     uint64_t ms = (uint64_t)shares[share].pause_ms << (is_long && share != SSH_SHARE_MEMBER);
@@ -130,6 +144,10 @@ void ssh_retry_end(struct ssh_retry *r, enum ssh_retry_result result, uint64_t n
     if (r->failures == 0)
         r->failing_ns = now_ns;
     r->failures = result == SSH_ATTEMPT_WORKED ? 0 : r->failures + (r->failures < UINT32_MAX);
+    r->answered_failures = result == SSH_ATTEMPT_WORKED
+                               ? 0
+                               : r->answered_failures + (result != SSH_ATTEMPT_UNANSWERED &&
+                                                         r->answered_failures < UINT32_MAX);
     r->refusals = result == SSH_ATTEMPT_REFUSED ? r->refusals + 1 : 0;
     r->result = result;
     r->ended_ns = now_ns;

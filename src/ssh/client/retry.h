@@ -36,6 +36,9 @@
 /* After this long without a success, all programs but a member's server double their pause. */
 #define SSH_RETRY_LONG_S 60u
 
+/* The pause between the first attempts of an outbound member. */
+#define SSH_RETRY_OUTBOUND_MS 4000u
+
 enum ssh_retry_share {
     SSH_SHARE_CLIENT,
     SSH_SHARE_MEMBER,        /* the server of a cluster member */
@@ -68,12 +71,16 @@ enum ssh_retry_sign {
  * time, and 0 marks an unused entry. */
 struct ssh_retry {
     enum ssh_retry_host host; /* set by the caller */
+    /* Set by the caller, if this server is an outbound member: the number of such members. They may
+     * be behind one NAT, and then share the limits. */
+    uint32_t sharers;
     enum ssh_retry_result result;
     uint64_t attempts_ns[SSH_RETRY_BURST + 1];
     uint64_t refusals_ns[SSH_RETRY_REFUSALS_MAX];
     uint64_t begun_ns, ended_ns; /* of the last attempt */
     uint64_t failing_ns;         /* when the first of the consecutive failures ended */
     uint32_t failures;           /* consecutive failures */
+    uint32_t answered_failures;  /* those of them that the host has seen */
     uint32_t refusals;           /* consecutive refused logins */
     uint32_t jitter;             /* 0 to 999 */
     bool woken;

@@ -191,7 +191,7 @@ static struct layer *on_known(void *arg, bool member)
 {
     const struct visitor *v = arg;
     assert_true(member);
-    return peers_accept(v->side->peers, v->address, NULL);
+    return peers_accept(v->side->peers, v->address, NULL, false);
 }
 
 static struct layer *on_accept(void *arg, struct io_conn *c, struct slice peer)

@@ -42,7 +42,7 @@ static struct lab *opened(void)
 static void call(struct lab *l, struct caller *c)
 {
     *c = (struct caller){.below = {.wake = wake, .finish = finish}};
-    c->layer = peers_accept(l->sides[0].peers, SLICE_LIT("127.0.0.1:7"), NULL);
+    c->layer = peers_accept(l->sides[0].peers, SLICE_LIT("127.0.0.1:7"), NULL, false);
     c->layer->below = &c->below;
 }
 

@@ -456,7 +456,7 @@ static struct layer *called(struct lab *l)
     static struct layer_below below = {.wake = ignore, .finish = ignore};
     AUTO(buf_fini) struct buf hello = {0};
     lab_stop(l, 0);
-    struct layer *c = peers_accept(l->sides[1].peers, SLICE_LIT("127.0.0.1:7"), NULL);
+    struct layer *c = peers_accept(l->sides[1].peers, SLICE_LIT("127.0.0.1:7"), NULL, false);
     c->below = &below;
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
                                            .newest = PEER_VERSION_NEWEST,

@@ -111,7 +111,9 @@ static struct joined join_with(const struct web *w, const char *more)
     char *peer_transport = mem_printf("%sa=http://127.0.0.1:%u", more, w->port);
     load(peer_transport, &conf);
     struct identity id = {0};
-    j.rc = join_ask(&conf, NULL, &id, &j.err);
+    struct peer_transport t = {0};
+    j.rc = join_ask(&(struct first_start){.conf = &conf, .id = &id, .peer_transport = &t}, &j.err);
+    buf_fini(&t.first_contacts);
     j.cluster = id.cluster_id;
     j.member = id.member_id;
     conf_fini(&conf);
@@ -124,7 +126,11 @@ static enum rc check_new(const struct conf *conf, struct err *err)
 {
     struct identity id = {.member_id = 7, .cluster_id = 0xcafe};
     enum join_outcome outcome;
-    return join_check_new(conf, NULL, &id, &outcome, err);
+    struct peer_transport t = {0};
+    struct first_start f = {.conf = (struct conf *)conf, .id = &id, .peer_transport = &t};
+    enum rc rc = join_check_new(&f, &outcome, err);
+    buf_fini(&t.first_contacts);
+    return rc;
 }
 
 static void expect_refused(const struct joined *j, enum rc rc, const char *why)
