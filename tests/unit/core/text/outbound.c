@@ -1,6 +1,8 @@
 /* An outbound member's name is recognized in every spelling that a resolver would accept. */
 #include "core/text/outbound.h"
 
+#include "core/base/cc.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
