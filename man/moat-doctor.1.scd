@@ -395,6 +395,9 @@ _data-dir-owner_ (error, CIS 1.1.12)
 _data-dir-other-member_ (error)
 	The data directory belongs to another member.
 
+_data-dir-copy_ (error)
+	This machine is a copy of a running outbound member, so its server has stopped and will not start again.
+
 _data-dir-conflict_ (error)
 	initial-cluster names several members, but the data directory holds a cluster of one member.
 

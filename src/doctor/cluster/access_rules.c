@@ -416,7 +416,10 @@ void examine_endpoints(struct exam *e)
 {
     for (size_t i = 0; i < e->r->servers_n; i++) {
         const struct survey_server *s = &e->r->servers[i];
-        if (is_outdated(e, s))
+        /* The client directory of an outbound member has that member's loopback URL. */
+        if (is_outdated(e, s) && url_is_loopback(slice_str(s->url)) && e->layout.outbound)
+            rule_report_skipped(e->report, s->url, "%s", s->cause);
+        else if (is_outdated(e, s))
             rule_report_skipped(e->report, s->url,
                                 "no member has this URL any more; `moat join --renew` removes it "
                                 "from the client directory");

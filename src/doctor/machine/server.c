@@ -1,6 +1,7 @@
 /* Examines a server or proxy, and works out how a client on this machine reaches a server. */
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/text/outbound.h"
 #include "doctor/machine/settings.h"
 #include "server/datadir/facts.h"
 
@@ -23,7 +24,14 @@ static bool is_wildcard(const struct conf_url *url)
     return url->host[strspn(url->host, "0.:")] == '\0';
 }
 
-/* A certificate covers the advertised URLs, so they are preferred where they name a listener. */
+static bool is_outbound(const struct conf *c)
+{
+    return c->advertise_client_urls.n > 0 &&
+           outbound_is_host(slice_str(c->advertise_client_urls.v[0].host));
+}
+
+/* A certificate covers the advertised URLs, so they are preferred where they name a listener. An
+ * outbound member's name needs another member, and its LAN address may be outdated. */
 static char *reachable_urls(const struct origin *o, const struct conf *c)
 {
     struct buf out = {0};
@@ -32,7 +40,7 @@ static char *reachable_urls(const struct origin *o, const struct conf *c)
         const char *s = conf_url_is_tls(url) ? "s" : "";
         const char *comma = out.n ? "," : "";
         const char *text = is_wildcard(url) ? NULL : url->text;
-        for (size_t k = 0; *s && !text && k < c->advertise_client_urls.n; k++) {
+        for (size_t k = 0; *s && !text && !is_outbound(c) && k < c->advertise_client_urls.n; k++) {
             const struct conf_url *told = &c->advertise_client_urls.v[k];
             if (told->scheme == url->scheme && told->port == url->port && !is_wildcard(told))
                 text = told->text;
@@ -114,7 +122,8 @@ static void add_server(struct scan *s, const struct program *p, const struct con
 
 /* ---- The examination ---- */
 
-static void review_settings(struct scan *s, const struct program *p, const struct conf *conf)
+/* Returns false if the data directory is a copy of another machine's member. */
+static bool review_settings(struct scan *s, const struct program *p, const struct conf *conf)
 {
     AUTO(facts_fini) struct review_data data = {0};
     bool member = conf->proxy.mode == CONF_PROXY_OFF;
@@ -123,10 +132,13 @@ static void review_settings(struct scan *s, const struct program *p, const struc
         rule_report_skipped(s->report, conf->data_dir, USE_SUDO);
     review_server(&(struct review){conf, &p->origin, seen ? &data : NULL, s->opt->now_s},
                   s->report);
+    if (data.is_copy)
+        return false;
     ssh_examine_route(s, p, conf);
     sshd_examine(s, p, conf);
     if (seen)
         switch_check_server(s, p, conf);
+    return true;
 }
 
 static void report_unreadable(struct scan *s, const struct program *p, const char *where,
@@ -173,8 +185,8 @@ void server_examine(struct scan *s, const struct program *p)
         report_unreadable(s, p, where, rc, &why);
     else if (o->env_unknown && !file) /* variables may change what the flags say */
         rule_report_skipped(s->report, where, USE_SUDO);
-    else
-        review_settings(s, p, &conf);
+    else if (!review_settings(s, p, &conf))
+        return; /* the copy must not be started, nor be taken for the member */
     service_examine_stopped(s, p, where, rc == RC_OK ? conf.name : NULL);
     if (rc == RC_OK && conf.proxy.mode == CONF_PROXY_OFF)
         add_server(s, p, &conf, where);

@@ -3,6 +3,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "core/text/outbound.h"
 #include "doctor/machine/inner.h"
 #include "net/io/address.h"
 #include "net/io/blocking.h"
@@ -101,7 +102,8 @@ void sshd_examine(struct scan *s, const struct program *p, const struct conf *co
                                st.st_uid,
                                st.st_gid,
                                host.name,
-                               .behind_nat = !io_host_is_own(host.name),
+                               .behind_nat = outbound_is_host(slice_str(host.name)) ||
+                                             !io_host_is_own(host.name),
                                .client_port = conf->listen_client_urls.v[0].port,
                                .peer_port = conf->listen_peer_urls.v[0].port,
                                .ssh_port = host.port,

@@ -56,6 +56,13 @@ bool data_is_another_members(const void *subject, struct rule_values *w)
     return s->r->data->owner;
 }
 
+bool data_is_copy(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    WORD(w->got, "%s", s->conf->name);
+    return s->r->data->is_copy;
+}
+
 /* The fix keeps the old data, and never overwrites an earlier copy. */
 bool data_is_alone(const void *subject, struct rule_values *w)
 {

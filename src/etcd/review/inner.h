@@ -108,7 +108,7 @@ char *reissue_without_issuer(const struct subject *s, int index);
 
 /* ---- data.c ---- */
 
-check_fn data_is_etcds, data_is_foreign, data_is_denied, data_is_another_members, data_is_alone,
-    data_cannot_bootstrap, data_is_exposed, data_lacks_space;
+check_fn data_is_etcds, data_is_foreign, data_is_denied, data_is_another_members, data_is_copy,
+    data_is_alone, data_cannot_bootstrap, data_is_exposed, data_lacks_space;
 
 #endif

@@ -19,6 +19,7 @@ struct review_data {
     bool convertible;   /* it holds only etcd's data, which `moat import` can convert */
     struct err foreign; /* why moat cannot open it */
     bool alone;         /* it holds a cluster that has never had a second member */
+    bool is_copy;       /* the cluster has stopped its server as a copy of a running member */
     const char *owner;  /* the other member of --initial-cluster that it belongs to, or NULL */
     char *home;         /* the directory below it that holds the data */
     char *db;

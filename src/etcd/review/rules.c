@@ -163,6 +163,13 @@ static const struct diag_rule rules[] = {
      "each member needs its own data directory",
      "use the data directory of {want}; if it is lost, follow docs/howto/replace-a-member.md",
      ABOUT_DATA},
+    {"data-dir-copy", data_is_copy,
+     "this machine is a copy of the member {got}: another server was already connected to the "
+     "cluster as that member, so this data directory will not start again",
+     "two servers with one vote could lose writes",
+     "moat leave  # on this machine, and keep the other server running; to make this machine a "
+     "member, then run `moat join` with a new token",
+     ABOUT_DATA},
     {"data-dir-conflict", data_is_alone,
      "initial-cluster names {want} members, but the data directory holds a single-member cluster, "
      "so this server runs alone",

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/os/disk.h"
+#include "db/member/runs.h"
 #include "db/wal/wal.h"
 #include "etcd/conf/cluster.h"
 #include "server/datadir/datadir.h"
@@ -48,6 +49,16 @@ static bool never_grew(struct wal_options options)
            found.first_index <= 1;
 }
 
+static bool is_marked_as_copy(const char *wal, uint64_t member)
+{
+    AUTO(mem_free_at) char *path = mem_printf("%s/" RUNS_FILE, wal);
+    AUTO(buf_fini) struct buf bytes = {0};
+    struct runs_record record;
+    return origin_read(path, &bytes) == 0 &&
+           runs_record_decode(buf_slice(&bytes), &record) == RC_OK && record.member == member &&
+           record.witness == member;
+}
+
 static void read_identity(const struct conf *conf, const char *wal, bool read_log,
                           struct review_data *out)
 {
@@ -60,6 +71,7 @@ static void read_identity(const struct conf *conf, const char *wal, bool read_lo
         return;
     uint64_t founder = options.member_id;
     out->exists = true;
+    out->is_copy = is_marked_as_copy(wal, options.member_id);
     out->owner = find_owner(conf, options.member_id);
     out->alone = read_log && conf->member_count > 1 &&
                  ids_cluster(&founder, 1) == options.cluster_id && never_grew(options);
