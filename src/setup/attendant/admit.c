@@ -3,17 +3,16 @@
  * Every action can be repeated, and a state is saved before the actions that it stands for. An
  * attendant that finds an invitation in any state therefore continues it. */
 #include "core/base/mem.h"
+#include "core/text/outbound.h"
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
-#include "setup/authority/member_url.h"
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define LINK_ERROR_MAX 125           /* bytes of a connection's error that are quoted */
-#define QUIET_WAIT_S   3             /* a shorter wait to add a member is not reported */
-#define KEPT_S         (30 * 86400L) /* how long after its expiry a finished invitation is listed */
+#define QUIET_WAIT_S 2             /* a shorter wait to add a member is not reported */
+#define KEPT_S       (30 * 86400L) /* how long after its expiry a finished invitation is listed */
 
 /* An unfinished invitation during one turn. */
 struct visit {
@@ -70,9 +69,9 @@ static enum rc act_on_grant(struct turn *t, const struct invitation *i, enum gra
                                   .hub_key = i->hub_key,
                                   .root = !is_member(i) && i->terms.rights.root};
     const struct grant g = {
-        user_of(t, i),      client_key,          is_member(i) ? i->request.name : NULL,
-        issuer_key,         i->request.peer_url, &facts,
-        i->request.ssh_host};
+        user_of(t, i),       client_key,          is_member(i) ? i->request.name : NULL,
+        issuer_key,          i->request.peer_url, &facts,
+        i->request.ssh_host, review_lan_url(t, i)};
     enum rc rc = action == DESCRIBE ? turn_read_ca(t, &ca) : turn_open_ca(t, &ca);
     if (rc == RC_OK && action == DESCRIBE)
         rc = turn_unlock_ca(t, &ca);
@@ -160,7 +159,7 @@ static enum rc begin_undoing(struct turn *t, struct invitation *i, const char *r
     i->state = INVITATION_UNDOING;
     i->refused = id_of(t, slice_str(i->request_text));
     i->refusal = refusal ? refusal : "the request was replaced by another one";
-    i->name_taken = false;
+    i->name_taken = i->address_taken = false;
     return invitation_save(t->a->opt.dir, i, t->err);
 }
 
@@ -187,35 +186,10 @@ static enum rc undo(struct turn *t, struct invitation *i)
     return turn_note(t, i, "%s was not added: %s", name, i->refusal);
 }
 
-/* Cut a text between two words, so that the advice after it still fits into a message. */
-static const char *shorten(struct turn *t, const char *text)
+static enum rc take_back(struct turn *t, struct invitation *i, const char *refusal)
 {
-    int n = LINK_ERROR_MAX;
-    if (strlen(text) <= LINK_ERROR_MAX)
-        return text;
-    while (n > LINK_ERROR_MAX / 2 && text[n] != ' ')
-        n--;
-    return turn_printf(t, "%.*s ...", n, text);
-}
-
-static enum rc give_up_unreachable(struct turn *t, struct invitation *i)
-{
-    struct address peer = {0};
-    char address[ADDRESS_TEXT_MAX];
-    const char *why = shorten(t, members_link_error(t, i->member_id));
-    (void)!member_url_parse(i->request.peer_url, &peer, NULL);
-    const unsigned port =
-        *i->request.ssh_host ? (unsigned)strtoul(i->request.ssh_host, NULL, 10) : peer.port;
-    return begin_undoing(
-        t, i,
-        turn_printf(
-            t,
-            "the cluster could not reach the new member at %s for %d s%s%s%s, so the "
-            "learner was removed. Check that its server runs and that the other members can "
-            "connect to TCP port %u there, or choose another --address. Then run `moat join` "
-            "again with the same token",
-            address_format(&peer, address), ATTENDANT_UNREACHABLE_S, *why ? " (" : "", why,
-            *why ? ")" : "", port));
+    enum rc rc = begin_undoing(t, i, refusal);
+    return rc == RC_OK ? undo(t, i) : rc;
 }
 
 /* ---- The request ---- */
@@ -233,6 +207,7 @@ static enum rc accept_or_refuse(struct visit *v, const struct message_request *r
         i->refused = id_of(t, text);
         i->refusal = turn_printf(t, "%s", refusal.text);
         i->name_taken = rc == RC_EXISTS;
+        i->address_taken = rc == RC_ADDR_IN_USE;
         return turn_note(t, i, "A request from %.128s was refused: %s", r->from, i->refusal);
     }
     i->state = INVITATION_ADDING;
@@ -259,8 +234,8 @@ static enum rc take_request(struct visit *v)
     if (is_member(i) && (i->state == INVITATION_ADDING || i->state == INVITATION_JOINING) &&
         message_same_key(&r, &i->request) && !message_same_request(&r, &i->request) &&
         message_is_bound(&r)) {
-        enum rc rc = begin_undoing(t, i, NULL);
-        rc = rc == RC_OK ? undo(t, i) : rc;
+        const bool falls_back = outbound_is_url(slice_str(r.peer_url));
+        enum rc rc = take_back(t, i, falls_back ? "it now asks to be an outbound member" : NULL);
         if (rc != RC_OK)
             return rc;
     }
@@ -274,6 +249,8 @@ static enum rc add(struct turn *t, struct invitation *i)
     const struct accounts_rights admin = {.root = true};
     const char *waits_for = "";
     enum rc rc = is_member(i) ? members_add_learner(t, i, &waits_for) : RC_OK;
+    if (rc == RC_VERSION)
+        return take_back(t, i, waits_for);
     if (rc == RC_AGAIN) {
         if (strcmp(waits_for, i->waits_for) == 0 || t->now_s - i->used_s < QUIET_WAIT_S)
             return RC_OK;
@@ -311,8 +288,9 @@ static enum rc watch_learner(struct turn *t, struct invitation *i)
         i->silent_since_s = connected ? 0 : t->now_s;
         return invitation_save(t->a->opt.dir, i, t->err);
     }
-    return t->now_s - i->silent_since_s < ATTENDANT_UNREACHABLE_S ? RC_OK
-                                                                  : give_up_unreachable(t, i);
+    if (t->now_s - i->silent_since_s < ATTENDANT_UNREACHABLE_S)
+        return RC_OK;
+    return begin_undoing(t, i, members_explain_unreachable(t, i));
 }
 
 /* The member may also have been promoted by hand, or by an attendant that was then interrupted.
@@ -374,6 +352,7 @@ static bool begin_answer(struct visit *v, struct message_answer *out)
         out->state = ANSWER_REFUSED;
         out->note = i->refusal;
         out->name_taken = i->name_taken;
+        out->address_taken = i->address_taken;
         return *i->refused;
     }
     out->request = id_of(t, slice_str(i->request_text));
@@ -388,7 +367,8 @@ static bool begin_answer(struct visit *v, struct message_answer *out)
     out->member_id = i->member_id;
     out->cluster_id = t->members.header ? t->members.header->cluster_id : 0;
     for (size_t k = 0; k < t->cluster.endpoints.n; k++)
-        if (strcmp(t->cluster.endpoints.v[k], i->request.client_url) != 0)
+        if (strcmp(t->cluster.endpoints.v[k], i->request.client_url) != 0 ||
+            outbound_is_url(slice_str(i->request.peer_url)))
             texts_add(&out->endpoints, &t->calls.arena, t->cluster.endpoints.v[k]);
     if (is_member(i))
         out->initial_cluster = members_initial_cluster(t, i);
@@ -426,6 +406,8 @@ static enum rc reply(struct visit *v)
         rc = publish_all(t);
     if (rc == RC_OK && answer.state >= ANSWER_GRANTED)
         rc = act_on_grant(t, i, DESCRIBE, &answer);
+    if (rc == RC_OK && answer.state == ANSWER_GRANTED && is_member(i))
+        rc = members_list_running(t, i->member_id, &answer.callers);
     if (rc != RC_OK)
         return rc;
     message_write(&v->token, MESSAGE_ANSWER, &answer, &text);

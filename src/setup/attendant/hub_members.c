@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/os/atomic_file.h"
 #include "core/text/no_proxy.h"
+#include "core/text/outbound.h"
 #include "setup/attendant/inner.h"
 #include "setup/profile/renew.h"
 #include "ssh/enrol/store.h"
@@ -94,6 +95,10 @@ void hub_members_ask(struct buf *urls)
         return;
     struct url_list list = renew_ask_members(&p, RENEW_TIMEOUT_MS, &p.arena);
     for (size_t i = 0; i < list.n; i++) {
+        if (outbound_is_url(list.v[i])) {
+            i++; /* the member's LAN address follows, which may be a stranger's at the hub */
+            continue;
+        }
         buf_append_slice(urls, list.v[i]);
         buf_append_u8(urls, '\n');
     }
@@ -149,9 +154,13 @@ void hub_members_attend(struct turn *t)
     struct texts addresses = {0};
     struct texts hubs = {0};
     uint64_t seen = FNV_SEED;
-    for (size_t i = 0; i < t->members.members_n; i++)
-        for (size_t k = 0; k < t->members.members[i].client_urls_n; k++)
-            add_url(&addresses, t->members.members[i].client_urls[k], &t->calls.arena);
+    for (size_t i = 0; i < t->members.members_n; i++) {
+        const struct pb_member *m = &t->members.members[i];
+        if (outbound_in_urls(m->peer_urls, m->peer_urls_n))
+            continue;
+        for (size_t k = 0; k < m->client_urls_n; k++)
+            add_url(&addresses, m->client_urls[k], &t->calls.arena);
+    }
     for (size_t i = 0; i < addresses.n; i++)
         seen = fnv_hash(seen, slice_str(addresses.v[i]));
     for (size_t i = 0; i < a->known.n; i++) {

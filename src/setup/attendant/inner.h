@@ -122,12 +122,15 @@ const struct pb_member *members_with_url(const struct turn *t, const char *peer_
 /* Find out whether the member that answers the attendant has a connection to this member. If both
  * are outbound, a reachable voter's connection counts too. */
 MUST_USE enum rc members_is_connected(struct turn *t, uint64_t id, bool *out);
-/* Return why the cluster has no connection to a member, or "". */
-const char *members_link_error(struct turn *t, uint64_t id);
+/* List the peer hosts of the running members, without the member with this ID. */
+MUST_USE enum rc members_list_running(struct turn *t, uint64_t except, struct texts *out);
+/* Return the refusal for a newcomer to which the cluster has no connection. */
+const char *members_explain_unreachable(struct turn *t, const struct invitation *i);
 const char *members_initial_cluster(struct turn *t, const struct invitation *newcomer);
 
 /* Add the newcomer as a learner, unless that was done. Returns RC_AGAIN, with the reason in
- * *waits_for, if the cluster cannot add a member now. */
+ * *waits_for, if the cluster cannot add a member now, and likewise RC_VERSION if an older release
+ * keeps it from adding an outbound member. */
 MUST_USE enum rc members_add_learner(struct turn *t, struct invitation *i, const char **waits_for);
 MUST_USE enum rc members_remove(struct turn *t, uint64_t id);
 MUST_USE enum rc members_unmark(struct turn *t, uint64_t id);
@@ -197,9 +200,12 @@ struct blocking_loop *ssh_url_cluster_loop(struct turn *t);
 /* Set terms->standby if the member to replace was a standby, and report that to the operator. */
 MUST_USE enum rc review_keep_standby(struct turn *t, struct invitation_terms *terms);
 /* Check a request against the invitation's terms, the cluster and the CA directory. Returns
- * RC_INVALID, or RC_EXISTS for a name that is taken, with the reason in `refusal`. */
+ * RC_INVALID, RC_EXISTS for a name that is taken, or RC_ADDR_IN_USE for the address of a running
+ * member, with the reason in `refusal`. */
 MUST_USE enum rc review_request(struct turn *t, const struct invitation *i,
                                 const struct message_request *r, struct err *refusal);
+/* Return the client URL that the newcomer's issuer may cover if it is outbound, or NULL. */
+const char *review_lan_url(const struct turn *t, const struct invitation *own);
 /* Check the terms of a new invitation. */
 MUST_USE enum rc review_terms(struct turn *t, const struct invitation_terms *terms);
 

@@ -51,6 +51,7 @@ static const struct field invitation_fields[] = {
     {"refused", FIELD_TEXT, AT(refused)},
     {"refusal", FIELD_TEXT, AT(refusal)},
     {"name_taken", FIELD_BOOL, AT(name_taken)},
+    {"address_taken", FIELD_BOOL, AT(address_taken)},
     {"waits_for", FIELD_TEXT, AT(waits_for)},
     {"history", FIELD_TEXTS, AT(history)},
     {"history_dropped", FIELD_NUMBER, AT(history_dropped)},

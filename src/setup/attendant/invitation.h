@@ -54,7 +54,7 @@ struct invitation { /* no string of a loaded invitation is NULL */
     int64_t silent_since_s; /* since when the new member has been unreachable; 0 if it is not */
     const char *refused;    /* the ID of the last request that was refused or undone */
     const char *refusal;    /* the reason */
-    bool name_taken;
+    bool name_taken, address_taken;
     const char *waits_for;   /* why the cluster cannot add the member yet */
     struct texts history;    /* sentences for the operator, oldest first */
     int64_t history_dropped; /* number of earlier sentences that are no longer stored */

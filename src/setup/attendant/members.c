@@ -1,6 +1,7 @@
 /* members - adds, watches, promotes and removes the members that invitations bring. */
 #include "core/text/outbound.h"
 #include "setup/attendant/inner.h"
+#include "setup/authority/member_url.h"
 #include "wire/mailbox.h"
 
 #include <inttypes.h>
@@ -11,6 +12,7 @@
 /* A member keeps its connection to a silent peer for up to 6 s (server/peer/sender.h). */
 #define STALE_CONNECTION_MS 8000u
 #define POLL_MS             250u
+#define LINK_ERROR_MAX      125 /* bytes of a connection's error that are quoted */
 
 #define MARK_PREFIX MAILBOX_PREFIX "learner/"
 
@@ -81,7 +83,22 @@ enum rc members_is_connected(struct turn *t, uint64_t id, bool *out)
     return calls_explain(&t->calls, rc, "ask which members are connected", t->err);
 }
 
-const char *members_link_error(struct turn *t, uint64_t id)
+enum rc members_list_running(struct turn *t, uint64_t except, struct texts *out)
+{
+    struct arena *arena = &t->calls.arena;
+    struct pb_level_response level = {0};
+    enum rc rc = calls_run(&t->calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
+    for (size_t i = 0; i < t->members.members_n && rc == RC_OK; i++) {
+        const struct pb_member *m = &t->members.members[i];
+        struct address peer;
+        if (m->id != except && m->peer_urls_n > 0 && attendant_sees_member(&level, m->id, NULL) &&
+            member_url_parse(arena_string(arena, m->peer_urls[0]), &peer, NULL) == RC_OK)
+            texts_add(out, arena, peer.name);
+    }
+    return calls_explain(&t->calls, rc, "ask which members are connected", t->err);
+}
+
+static const char *find_link_error(struct turn *t, uint64_t id)
 {
     struct pb_diagnose_response seen = {0};
     if (calls_run(&t->calls, METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen) != RC_OK)
@@ -90,6 +107,40 @@ const char *members_link_error(struct turn *t, uint64_t id)
         if (seen.peers[i].id == id)
             return arena_string(&t->calls.arena, seen.peers[i].error);
     return "";
+}
+
+/* Cut a text between two words, so that the advice after it still fits into a message. */
+static const char *shorten(struct turn *t, const char *text)
+{
+    int n = LINK_ERROR_MAX;
+    if (strlen(text) <= LINK_ERROR_MAX)
+        return text;
+    while (n > LINK_ERROR_MAX / 2 && text[n] != ' ')
+        n--;
+    return turn_printf(t, "%.*s ...", n, text);
+}
+
+const char *members_explain_unreachable(struct turn *t, const struct invitation *i)
+{
+    struct address peer = {0};
+    char address[ADDRESS_TEXT_MAX];
+    if (outbound_is_url(slice_str(i->request.peer_url)))
+        return turn_printf(t,
+                           "the new outbound member has not connected for %d s, so the learner was "
+                           "removed. Check that its server runs, and can connect to the other "
+                           "members' %s ports. Then run `moat join` again with the same token",
+                           ATTENDANT_UNREACHABLE_S, *i->request.ssh_host ? "SSH" : "peer");
+    const char *why = shorten(t, find_link_error(t, i->member_id));
+    (void)!member_url_parse(i->request.peer_url, &peer, NULL);
+    const unsigned port =
+        *i->request.ssh_host ? (unsigned)strtoul(i->request.ssh_host, NULL, 10) : peer.port;
+    return turn_printf(
+        t,
+        "the cluster could not reach the new member at %s for %d s%s%s%s, so the learner was "
+        "removed. Check that its server runs and that the other members can connect to TCP port %u "
+        "there; behind NAT, leave --address out. Then run `moat join` again with the same token",
+        address_format(&peer, address), ATTENDANT_UNREACHABLE_S, *why ? " (" : "", why,
+        *why ? ")" : "", port);
 }
 
 /* A member that has not started has no name yet, and any name will do for it. */
@@ -161,7 +212,7 @@ static enum rc add(struct turn *t, const struct invitation *i, const char **wait
     enum rc rc = calls_run(&t->calls, METHOD_MEMBER_ADD, &r, NULL);
     if (rc == RC_INVALID) {
         *waits_for = explain_refused_add(t);
-        return RC_AGAIN;
+        return outbound_is_url(url) && strstr(*waits_for, "outbound") ? RC_VERSION : RC_AGAIN;
     }
     return rc == RC_OK ? turn_list_members(t)
                        : calls_explain(&t->calls, rc, "add a member", t->err);

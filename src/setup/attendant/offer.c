@@ -3,6 +3,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/os/random.h"
+#include "core/text/outbound.h"
 #include "core/x509/der.h"
 #include "pki/ca/issue.h"
 #include "setup/attendant/inner.h"
@@ -206,7 +207,7 @@ static struct texts list_addresses(struct turn *t)
     struct texts addresses = {0};
     for (size_t k = 0; k < t->members.members_n; k++) {
         const struct pb_member *m = &t->members.members[k];
-        if (m->is_learner && m->client_urls_n > 0)
+        if (m->is_learner && m->client_urls_n > 0 && !outbound_is_url(m->client_urls[0]))
             texts_add(&urls, &t->calls.arena, arena_string(&t->calls.arena, m->client_urls[0]));
     }
     for (size_t k = 0; k < urls.n; k++)

@@ -1,6 +1,8 @@
 /* review - decides whether an invitation may be created, and whether a request is granted. */
+#include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/text/outbound.h"
 #include "core/text/utf8.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
@@ -105,12 +107,59 @@ static enum rc check_url_is_free(struct turn *t, const struct invitation *own, c
     }
     if (!holder)
         return RC_OK;
+    /* A lost member is probably this machine's predecessor, and should be replaced. */
+    bool is_lost = false;
+    if (m && m->name.n > 0) {
+        bool connected = false;
+        enum rc rc = members_is_connected(t, m->id, &connected);
+        if (rc != RC_OK)
+            return rc;
+        is_lost = !connected;
+    }
     return err_set(
-        refusal, RC_INVALID,
+        refusal, is_lost ? RC_INVALID : RC_ADDR_IN_USE,
         "the member %s already has the peer URL %s: run `moat join` again with another "
         "--address or --peer-port. If that member is lost, run on the CA's machine: moat "
         "invite --member --replace %s",
         holder, url, holder);
+}
+
+/* An outbound member's issuer has its name and its LAN address, so it could pass as a member with
+ * either of them. Two names can have the same host only if one contains the other's hash. */
+static enum rc check_no_outbound_holder(const struct ca_dir *ca, const struct message_request *r,
+                                        struct err *refusal)
+{
+    struct address peer;
+    enum rc rc = member_url_parse(r->peer_url, &peer, refusal);
+    if (rc != RC_OK || member_url_is_loopback(peer.name))
+        return rc;
+    const char *holder = issuers_find_holder(ca, peer.name, ISSUERS_OUTBOUND, r->name);
+    if (!holder)
+        return RC_OK;
+    if (outbound_is_host(slice_str(peer.name)))
+        return err_set(refusal, RC_EXISTS,
+                       "the member %s already has the host %s: run `moat join` again with another "
+                       "--name",
+                       holder, peer.name);
+    return err_set(refusal, RC_ADDR_IN_USE,
+                   "%s is the LAN address in the certificate of the outbound member %s: run `moat "
+                   "join` again with another --address, or without that flag",
+                   peer.name, holder);
+}
+
+/* A newcomer that is still waiting has no issuer yet, so the CA's record does not show its host. */
+const char *review_lan_url(const struct turn *t, const struct invitation *own)
+{
+    struct address lan;
+    struct address peer;
+    if (member_url_parse(own->request.client_url, &lan, NULL) != RC_OK)
+        return NULL;
+    for (size_t k = 0; k < t->list.n; k++)
+        if (is_in_progress(&t->list.v[k]) &&
+            member_url_parse(t->list.v[k].request.peer_url, &peer, NULL) == RC_OK &&
+            ip_is_same_host(peer.name, lan.name))
+            return NULL;
+    return own->request.client_url;
 }
 
 static enum rc check_ssh_host(struct ca_dir *ca, const struct message_request *r,
@@ -144,11 +193,16 @@ enum rc review_request(struct turn *t, const struct invitation *i, const struct 
     if (rc == RC_OK)
         rc = authority_check_name(TOKEN_MEMBER, r->name, refusal);
     if (rc == RC_OK)
-        rc = grant_check_urls(r->peer_url, r->client_url, i->terms.host, refusal);
+        rc = grant_check_urls(r->name, r->peer_url, r->client_url, i->terms.host, refusal);
     if (rc == RC_OK)
         rc = issuers_check_peer_url(&ca, r->peer_url, refusal);
+    /* An outbound member's URL is taken because its name is, so that is reported first. */
+    if (rc == RC_OK && outbound_is_url(slice_str(r->peer_url)))
+        rc = check_name_is_free(t, &ca, i, r->name, refusal);
     if (rc == RC_OK)
         rc = check_url_is_free(t, i, r->peer_url, refusal);
+    if (rc == RC_OK)
+        rc = check_no_outbound_holder(&ca, r, refusal);
     if (rc == RC_OK)
         rc = check_ssh_host(&ca, r, refusal);
     return rc == RC_OK ? check_name_is_free(t, &ca, i, r->name, refusal) : rc;
@@ -306,6 +360,11 @@ static enum rc check_host(struct turn *t, const char *host)
     char quoted[TEXT_QUOTED_MAX];
     const char *url = strchr(host, ':') ? turn_printf(t, "https://[%s]:1", host)
                                         : turn_printf(t, "https://%s:1", host);
+    if (member_url_is_reserved(host))
+        return err_set(t->err, RC_INVALID,
+                       "--host %s is reserved for outbound members, whose machine the cluster "
+                       "cannot verify: leave the flag out",
+                       text_quote(slice_str(host), quoted));
     if (member_url_parse(url, &address, NULL) == RC_OK)
         return RC_OK;
     return err_set(t->err, RC_INVALID, "--host %s is not the address or name of one machine: %s",

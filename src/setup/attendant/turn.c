@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/os/lock.h"
 #include "core/os/process.h"
+#include "core/text/outbound.h"
 #include "etcd/client/outbound_route.h"
 #include "pki/ca/revoke.h"
 #include "setup/attendant/inner.h"
@@ -325,23 +326,37 @@ static enum rc explain_unreachable(struct turn *t)
                    why->text, t->a->opt.dir);
 }
 
-/* Learners do not serve the attendant. The URLs that are known keep their order, so the first
- * member, which is usually on this machine, is tried first. */
+/* Learners do not serve the attendant. */
+static struct texts list_voter_urls(struct turn *t, bool outbound)
+{
+    struct arena *arena = &t->calls.arena;
+    struct texts urls = {0};
+    struct address address;
+    for (size_t i = 0; i < t->members.members_n; i++) {
+        const struct pb_member *m = &t->members.members[i];
+        if (m->is_learner || outbound_in_urls(m->peer_urls, m->peer_urls_n) != outbound)
+            continue;
+        for (size_t k = 0; k < m->client_urls_n && urls.n < TEXTS_MAX; k++) {
+            const char *url = arena_string(arena, m->client_urls[k]);
+            if (member_url_parse(url, &address, NULL) == RC_OK && !texts_contain(urls, url) &&
+                !outbound_is_url(m->client_urls[k]))
+                texts_add(&urls, arena, url);
+        }
+    }
+    return urls;
+}
+
+/* The URLs that are known keep their order, so the first member, which is usually on this machine,
+ * is tried first. Tokens get these URLs, so the LAN addresses of outbound members are used only if
+ * no voter is reachable. */
 static enum rc update_endpoints(struct turn *t)
 {
     const struct texts old = t->cluster.endpoints;
     struct arena *arena = &t->calls.arena;
-    struct texts current = {0};
+    struct texts current = list_voter_urls(t, false);
     struct texts ordered = {0};
-    struct address address;
-    for (size_t i = 0; i < t->members.members_n; i++) {
-        const struct pb_member *m = &t->members.members[i];
-        for (size_t k = 0; k < m->client_urls_n && !m->is_learner && current.n < TEXTS_MAX; k++) {
-            const char *url = arena_string(arena, m->client_urls[k]);
-            if (member_url_parse(url, &address, NULL) == RC_OK && !texts_contain(current, url))
-                texts_add(&current, arena, url);
-        }
-    }
+    if (current.n == 0)
+        current = list_voter_urls(t, true);
     for (size_t i = 0; i < old.n; i++)
         if (texts_contain(current, old.v[i]) && !texts_contain(ordered, old.v[i]))
             texts_add(&ordered, arena, old.v[i]);

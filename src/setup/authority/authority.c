@@ -186,7 +186,7 @@ enum rc authority_create(const struct authority_options *opt, struct authority_f
     *out = (struct authority_first){.answer = {.request = "", .state = ANSWER_VOTER, .note = ""}};
     enum rc rc = authority_check_name(TOKEN_MEMBER, opt->name, err);
     if (rc == RC_OK)
-        rc = grant_check_urls(opt->peer_url, opt->client_url, "", err);
+        rc = grant_check_urls(opt->name, opt->peer_url, opt->client_url, "", err);
     if (rc == RC_OK)
         rc = ca_create(&ca, opt->dir, calls_now_s(), &create, &made, err);
     if (rc == RC_OK)

@@ -2,6 +2,7 @@
 #include "setup/authority/grant.h"
 #include "core/base/ip.h"
 #include "core/base/text.h"
+#include "core/text/outbound.h"
 #include "pki/ca/issue.h"
 #include "pki/ca/names.h"
 #include "pki/ca/revoke.h"
@@ -15,18 +16,28 @@ static const char *const loopback_hosts[] = {"localhost", "127.0.0.1", "::1"};
 
 /* ---- Hosts ---- */
 
-static bool is_loopback(const char *host)
+static enum rc check_outbound_hosts(const char *member, const char *peer, const char *client,
+                                    struct err *err)
 {
-    for (size_t i = 0; i < ARRAY_LEN(loopback_hosts); i++)
-        if (ip_is_same_host(host, loopback_hosts[i]))
-            return true;
-    return false;
+    AUTO(arena_fini) struct arena arena = {0};
+    const char *own = member_url_outbound_host(member, &arena);
+    if (strcmp(peer, own) != 0)
+        return err_set(err, RC_INVALID,
+                       "the host %s is reserved, and the outbound member %s can use only %s: run "
+                       "`moat join` without --address",
+                       peer, member, own);
+    if (!ip_is_address(client))
+        return err_set(err, RC_INVALID,
+                       "an outbound member needs an IP address on its LAN, not the name %s: run "
+                       "`moat join` without --address",
+                       client);
+    return RC_OK;
 }
 
 /* The cluster connects to the peer URL, which shows that the member has that host. Nothing would
  * show it for another host in the client URL. */
-enum rc grant_check_urls(const char *peer_url, const char *client_url, const char *bound_host,
-                         struct err *err)
+enum rc grant_check_urls(const char *member, const char *peer_url, const char *client_url,
+                         const char *bound_host, struct err *err)
 {
     struct address peer = {0};
     struct address client = {0};
@@ -38,7 +49,10 @@ enum rc grant_check_urls(const char *peer_url, const char *client_url, const cha
                        "this token is only for the host %s, not for %s: run `moat join` on that "
                        "machine, with --address %s",
                        bound_host, peer.name, bound_host);
-    if (rc == RC_OK && !ip_is_same_host(client.name, peer.name) && !is_loopback(client.name))
+    if (rc == RC_OK && member_url_is_reserved(peer.name))
+        return check_outbound_hosts(member, peer.name, client.name, err);
+    if (rc == RC_OK && !ip_is_same_host(client.name, peer.name) &&
+        !member_url_is_loopback(client.name))
         return err_set(err, RC_INVALID,
                        "the client URL %s has another host than the peer URL %s: use one --address "
                        "for both",
@@ -47,6 +61,19 @@ enum rc grant_check_urls(const char *peer_url, const char *client_url, const cha
 }
 
 /* ---- Issuing and revoking ---- */
+
+/* Nothing shows that an outbound member has the LAN address that it states. Members recognize each
+ * other by their peer hosts, so the address is left out if it is the peer host of another member.
+ * In turn, no later member gets a peer host that an outbound member's issuer has. */
+static void add_lan_host(const struct ca_dir *ca, const struct grant *g, struct pki_list *hosts)
+{
+    struct address lan;
+    if (g->lan_url && outbound_is_url(slice_str(g->peer_url)) &&
+        member_url_parse(g->lan_url, &lan, NULL) == RC_OK && !member_url_is_loopback(lan.name) &&
+        !issuers_find_holder(ca, lan.name, ISSUERS_REACHABLE, g->member) &&
+        issuers_check_peer_url(ca, g->lan_url, NULL) == RC_OK)
+        pki_list_add(hosts, 0, slice_str(lan.name));
+}
 
 enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err *err)
 {
@@ -58,6 +85,7 @@ enum rc grant_issue_issuer(struct ca_dir *ca, const struct grant *g, struct err 
     if (rc != RC_OK)
         return rc;
     pki_list_add(&hosts, 0, slice_str(peer.name));
+    add_lan_host(ca, g, &hosts);
     for (size_t i = 0; i < ARRAY_LEN(loopback_hosts); i++)
         if (!ip_is_same_host(peer.name, loopback_hosts[i]))
             pki_list_add(&hosts, 0, slice_str(loopback_hosts[i]));

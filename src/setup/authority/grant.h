@@ -18,10 +18,11 @@ struct grant {
     const char *peer_url;
     const struct machine *facts; /* what machine_update records about a new client key, or NULL */
     const char *ssh_host;        /* as in struct forwarding_change */
+    const char *lan_url;         /* an outbound member's client URL on its LAN, or NULL */
 };
 
 /* Check a member's URLs. bound_host is the only host that it may use, or "". */
-MUST_USE enum rc grant_check_urls(const char *peer_url, const char *client_url,
+MUST_USE enum rc grant_check_urls(const char *member, const char *peer_url, const char *client_url,
                                   const char *bound_host, struct err *err);
 /* Issue the certificates, except those that are already issued and valid. */
 MUST_USE enum rc grant_issue(struct ca_dir *ca, const struct grant *g, struct err *err);

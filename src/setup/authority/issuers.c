@@ -3,6 +3,7 @@
 #include "core/base/ip.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/text/outbound.h"
 #include "core/x509/member.h"
 #include "pki/ca/names.h"
 #include "pki/ca/owner.h"
@@ -35,6 +36,27 @@ bool issuers_read(const struct ca_dir *ca, const struct issued *i, struct pki_te
            issue_read_template(i, out);
 }
 
+const char *issuers_find_holder(const struct ca_dir *ca, const char *host, enum issuers_kind kind,
+                                const char *except)
+{
+    for (size_t k = 0; k < ca->issued.n; k++) {
+        AUTO(pki_template_fini) struct pki_template t = {0};
+        AUTO(pki_list_fini) struct pki_list hosts = {0};
+        const struct issued *i = &ca->issued.v[k];
+        bool has_host = false;
+        bool is_outbound = false;
+        if (issuers_read(ca, i, &t) && strcmp(i->name, except) != 0)
+            pki_member_hosts(&t, &hosts);
+        for (size_t h = 0; h < hosts.n; h++) {
+            has_host |= ip_is_same_host(hosts.v[h].text, host);
+            is_outbound |= outbound_is_host(slice_str(hosts.v[h].text));
+        }
+        if (has_host && is_outbound == (kind == ISSUERS_OUTBOUND))
+            return i->name;
+    }
+    return NULL;
+}
+
 /* ---- Checks ---- */
 
 enum rc issuers_check_names(struct texts names, const char *peer_host, struct err *err)
@@ -45,6 +67,10 @@ enum rc issuers_check_names(struct texts names, const char *peer_host, struct er
                        ISSUERS_NAMES_MAX);
     for (size_t i = 0; i < names.n; i++) {
         const char *name = names.v[i];
+        if (member_url_is_reserved(name))
+            return err_set(err, RC_INVALID,
+                           "%s is reserved for outbound members: choose another name for --san",
+                           text_quote(slice_str(name), quoted));
         if (!member_url_is_one_host(name))
             return err_set(err, RC_INVALID, "%s is not a valid name for --san: %s",
                            text_quote(slice_str(name), quoted),

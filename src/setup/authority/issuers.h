@@ -15,6 +15,11 @@ bool issuers_has_host(struct texts hosts, const char *host); /* in any spelling 
 /* Parse i into out, which must be {0}. Returns false unless i is an issuer that members accept. */
 bool issuers_read(const struct ca_dir *ca, const struct issued *i, struct pki_template *out);
 
+enum issuers_kind { ISSUERS_REACHABLE, ISSUERS_OUTBOUND };
+/* Return a member of this kind, other than `except`, whose valid issuer has the host, or NULL. */
+const char *issuers_find_holder(const struct ca_dir *ca, const char *host, enum issuers_kind kind,
+                                const char *except);
+
 /* Return RC_INVALID if a name is malformed, or is this peer host. */
 MUST_USE enum rc issuers_check_names(struct texts names, const char *peer_host, struct err *err);
 /* Return RC_INVALID if a cluster's CA directory lacks one of the names. */

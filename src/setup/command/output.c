@@ -73,6 +73,8 @@ void output_result(const struct output *o, bool changed)
     else
         JSON_PUT(&w, "member_id", STR(""));
     JSON_PUT(&w, "state", STR(o->state ? o->state : ""));
+    if (o->outbound)
+        JSON_PUT(&w, "outbound", BOOL(true));
     json_put_strings(&w, "endpoints", p.settings.endpoints, p.settings.endpoints_n);
     if (o->client_dir)
         JSON_PUT(&w, "machine_id", STR(output_machine_id(o->client_dir, &p.arena)));

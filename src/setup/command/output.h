@@ -11,6 +11,7 @@ struct output { /* a NULL string is printed as "" */
     const char *name;
     uint64_t member_id;
     const char *state;
+    bool outbound;          /* printed only if it is set */
     const char *client_dir; /* supplies the endpoints, and the name if that is NULL */
     const char *replaced;   /* the machine ID of a replaced key; printed only if it is set */
     const char *trust;      /* a bundle to approve; printed only if it is set */

@@ -33,6 +33,8 @@ static const struct field answer_fields[] = {
     {"state", FIELD_WORD, ANSWER(state), answer_states},
     {"note", FIELD_TEXT, ANSWER(note)},
     {"name_taken", FIELD_BOOL, ANSWER(name_taken)},
+    {"address_taken", FIELD_BOOL, ANSWER(address_taken)},
+    {"callers", FIELD_TEXTS, ANSWER(callers)},
     {"user", FIELD_TEXT, ANSWER(user)},
     {"endpoints", FIELD_TEXTS, ANSWER(endpoints)},
     {"initial_cluster", FIELD_TEXT, ANSWER(initial_cluster)},

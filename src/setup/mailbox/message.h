@@ -25,7 +25,7 @@ struct message_request {
     /* For a member: */
     const char *name;
     const char *peer_url;
-    const char *client_url;
+    const char *client_url; /* for an outbound member: with its LAN address */
     const char *issuer_csr;
     const char *ssh_host; /* "PORT TYPE BASE64" of its sshd; "" in a cluster without SSH */
 };
@@ -47,12 +47,13 @@ struct message_answer {
     unsigned state;      /* enum answer_state */
     const char *note;    /* a sentence about the state; for a refusal, the cause and what to do */
     bool name_taken;     /* the request was refused only because of the member's name */
+    bool address_taken;  /* the request was refused because a running member has the address */
     const char *user;
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
     const char *trust;       /* trust.pem; "" if the CA is not sealed */
     const char *route;       /* an offer (pki/trust/route_files.h), or "" */
-    struct texts endpoints;  /* the client URLs of the voters, without the newcomer's */
+    struct texts endpoints;  /* the client URLs of the reachable voters, without the newcomer's */
     /* For a member. The first six are the files of its issuer's directory. */
     const char *issuer_cert; /* cert.pem */
     const char *server_cert; /* server-cert.pem; an attendant of 0.3.0 sends none */
@@ -62,6 +63,9 @@ struct message_answer {
     const char *members_crl; /* members-crl.pem */
     /* The value for initial-cluster, with the newcomer. It is current as of this answer. */
     const char *initial_cluster;
+    /* The peer hosts of the running members, which connect to the newcomer. An attendant that
+     * admits no outbound member sends none. */
+    struct texts callers;
     /* Changes if the member was removed and added again; data of the earlier ID is then useless. */
     uint64_t member_id;
     uint64_t cluster_id;

@@ -41,7 +41,7 @@ MUST_USE enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
 struct newcomer_request {
     const struct pki_key *client_key; /* the client directory's key; it identifies the newcomer */
     /* For a member. Its issuer will cover the host of peer_url, localhost, 127.0.0.1 and ::1, and
-     * client_url must use one of these. */
+     * client_url must use one of these, or else an outbound member's LAN address. */
     const struct pki_key *issuer_key;
     const char *name;
     const char *peer_url; /* "https://HOST:PORT" */

@@ -113,7 +113,7 @@ static const char *listen_urls(const struct node *n, const struct plan *p, int64
 static bool binds_source(const struct plan *p)
 {
     return !p->ssh && !*p->ssh_url && ip_is_address(p->address) && !host_is_loopback(p->address) &&
-           !p->behind_nat;
+           !p->behind_nat && !p->outbound;
 }
 
 static void put_network(const struct node *n, struct buf *out)
@@ -121,10 +121,13 @@ static void put_network(const struct node *n, struct buf *out)
     const struct plan *p = &n->plan;
     buf_append_str(out, "\n# Clients connect here.\n");
     put(out, "listen-client-urls", listen_urls(n, p, p->client_port));
-    put(out, "advertise-client-urls", plan_url(n->s, p, p->client_port));
+    put(out, "advertise-client-urls", plan_client_urls(n->s, p));
     buf_append_str(out, "\n# The other members connect here.\n");
     put(out, "listen-peer-urls", listen_urls(n, p, p->peer_port));
     put(out, "initial-advertise-peer-urls", plan_url(n->s, p, p->peer_port));
+    if (p->outbound)
+        buf_append_str(out, "# A name in moat.invalid marks an outbound member, which opens these "
+                            "connections itself.\n");
     if (p->ssh) {
         buf_append_str(out, "# They arrive through sshd, and are dialed through SSH: see "
                             "member-hosts in the pki directory.\n");

@@ -3,9 +3,11 @@
 #include "core/base/ip.h"
 #include "core/base/text.h"
 #include "core/os/nss.h"
+#include "core/text/outbound.h"
 #include "net/io/address.h"
 #include "pki/ca/names.h"
 #include "setup/authority/authority.h"
+#include "setup/authority/member_url.h"
 #include "setup/command/setup.h"
 
 #include <ctype.h>
@@ -198,8 +200,10 @@ const char *host_suggest_address(struct arena *arena)
 static int resolves_to_own(const char *host, bool *own)
 {
     struct addrinfo *all = NULL;
-    int error = getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
     *own = false;
+    if (outbound_is_host(slice_str(host)))
+        return EAI_NONAME;
+    int error = getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
     for (const struct addrinfo *i = error ? NULL : all; i && !*own; i = i->ai_next) {
         char text[IO_PEER_TEXT_MAX];
         struct io_sockaddr sa = sockaddr_of(i->ai_addr);
@@ -236,6 +240,11 @@ static enum rc check_address(struct setup *s, const char *host, bool forwarded)
         return err_set(&s->err, RC_INVALID,
                        "--address \"%s\" is neither an IP address nor a host name. Give it without "
                        "a scheme, port or zone; --client-port and --peer-port set the ports",
+                       host);
+    if (member_url_is_reserved(host))
+        return err_set(&s->err, RC_INVALID,
+                       "--address %s is reserved for outbound members. A member becomes outbound "
+                       "if it joins without --address, and the cluster cannot reach it",
                        host);
     int error = resolves_to_own(host, &own);
     if (error)
@@ -309,11 +318,66 @@ bool host_is_loopback(const char *address)
 bool host_resolves_to_loopback(const char *name)
 {
     struct addrinfo *all = NULL;
-    if (getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
+    if (outbound_is_host(slice_str(name)) ||
+        getaddrinfo(name, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
         return false;
     const struct io_sockaddr first = sockaddr_of(all->ai_addr);
     freeaddrinfo(all);
     return io_sockaddr_is_loopback(&first);
+}
+
+struct texts host_resolve(const char *host, struct arena *arena)
+{
+    struct texts addresses = {0};
+    struct addrinfo *all = NULL;
+    if (getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all) != 0)
+        return addresses;
+    for (const struct addrinfo *i = all; i; i = i->ai_next) {
+        char text[IO_PEER_TEXT_MAX];
+        const struct io_sockaddr sa = sockaddr_of(i->ai_addr);
+        io_sockaddr_host(&sa, text);
+        texts_add(&addresses, arena, text);
+    }
+    freeaddrinfo(all);
+    return addresses;
+}
+
+static const uint8_t *bytes_of(const struct io_sockaddr *sa)
+{
+    return sa->any.sa_family == AF_INET ? (const uint8_t *)&sa->in.sin_addr
+                                        : sa->in6.sin6_addr.s6_addr;
+}
+
+bool host_is_on_link(const char *address)
+{
+    uint8_t ip[16];
+    const size_t n = ip_parse(address, ip);
+    struct ifaddrs *all = NULL;
+    bool found = false;
+    if (n == 0 || getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
+        if (!i->ifa_addr || !i->ifa_netmask ||
+            i->ifa_addr->sa_family != (n == 4 ? AF_INET : AF_INET6))
+            continue;
+        const struct io_sockaddr own = sockaddr_of(i->ifa_addr);
+        const struct io_sockaddr mask = sockaddr_of(i->ifa_netmask);
+        found = true;
+        for (size_t k = 0; k < n; k++)
+            found = found && ((bytes_of(&own)[k] ^ ip[k]) & bytes_of(&mask)[k]) == 0;
+    }
+    freeifaddrs(all);
+    return found;
+}
+
+bool host_is_private(const char *address)
+{
+    uint8_t ip[16];
+    const size_t n = ip_parse(address, ip);
+    if (n != 4)
+        return n == 16 && (ip[0] & 0xfe) == 0xfc;
+    return ip[0] == 10 || (ip[0] == 172 && (ip[1] & 0xf0) == 16) ||
+           (ip[0] == 192 && ip[1] == 168) || (ip[0] == 100 && (ip[1] & 0xc0) == 64);
 }
 
 const char *host_and_port(struct setup *s, const char *host, unsigned port)

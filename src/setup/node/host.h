@@ -4,6 +4,7 @@
 
 #include "core/base/arena.h"
 #include "core/base/err.h"
+#include "core/text/fields.h"
 
 struct setup;
 
@@ -33,6 +34,12 @@ const char *host_address_towards(struct setup *s, const char *host);
 bool host_is_own(const char *host);
 bool host_is_loopback(const char *address);
 bool host_resolves_to_loopback(const char *name);
+/* Return the IP addresses of a host, which are none if it cannot be resolved. */
+struct texts host_resolve(const char *host, struct arena *arena);
+/* Return true if an IP address is in one of this machine's subnets. */
+bool host_is_on_link(const char *address);
+/* Return true for an IP address that the internet does not route (RFC 1918, 4193 and 6598). */
+bool host_is_private(const char *address);
 /* Return "HOST:PORT", with brackets around an IPv6 address. */
 const char *host_and_port(struct setup *s, const char *host, unsigned port);
 

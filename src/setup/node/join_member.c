@@ -2,6 +2,7 @@
  * and waits until the member has caught up. */
 #include "setup/node/config.h"
 #include "setup/node/data.h"
+#include "setup/node/join_outbound.h"
 #include "setup/node/join_plan.h"
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
@@ -23,8 +24,12 @@ struct member_join {
     struct node n;
     const char *replaced; /* as for node_share_client_dir */
     struct message_answer answer;
-    bool answered; /* the cluster has granted this command's request */
-    bool started;  /* the server was started with the current answer */
+    struct pb_member_list_response members; /* for an outbound member: when it had caught up */
+    const char *ssh_host;                   /* as in the last request; NULL before the first */
+    struct callers callers;
+    const char *unreachable; /* the result of join_outbound_test */
+    bool answered;           /* the cluster has granted this command's request */
+    bool started;            /* the server was started with the current answer */
 };
 
 static enum rc connect_to_cluster(struct member_join *c)
@@ -40,20 +45,22 @@ static enum rc connect_to_cluster(struct member_join *c)
 static enum rc send_request(struct member_join *c)
 {
     struct node *n = &c->n;
-    const char *ssh_host = "";
     enum rc rc = node_make_keys(n);
     if (rc == RC_OK)
         rc = node_ssh_expect(n, c->j->token.ssh_authorities);
-    if (rc == RC_OK)
-        rc = node_ssh_prepare(n, &n->plan, &ssh_host);
-    const struct newcomer_request request = {
-        .client_key = n->client_key,
-        .issuer_key = n->issuer_key,
-        .name = n->plan.name,
-        .ssh_host = ssh_host,
-        .peer_url = plan_url(c->s, &n->plan, n->plan.peer_port),
-        .client_url = plan_url(c->s, &n->plan, n->plan.client_port)};
-    return rc == RC_OK ? newcomer_send_request(c->j->newcomer, &request, &c->s->err) : rc;
+    if (rc == RC_OK && !c->ssh_host)
+        rc = node_ssh_prepare(n, &n->plan, &c->ssh_host);
+    if (rc != RC_OK)
+        return rc;
+    c->callers = join_outbound_prepare(c->j, n, c->ssh_host);
+    const struct newcomer_request request = {.client_key = n->client_key,
+                                             .issuer_key = n->issuer_key,
+                                             .name = n->plan.name,
+                                             .ssh_host = c->ssh_host,
+                                             .peer_url =
+                                                 plan_url(c->s, &n->plan, n->plan.peer_port),
+                                             .client_url = plan_address_url(c->s, &n->plan)};
+    return newcomer_send_request(c->j->newcomer, &request, &c->s->err);
 }
 
 /* ---- Starting the server ---- */
@@ -83,6 +90,23 @@ static const char *list_members(struct member_join *c, bool *removed)
     return *removed ? NULL : arena_string(&c->s->arena, buf_slice(&text));
 }
 
+static void advise_network(struct member_join *c, const char *members)
+{
+    struct setup *s = c->s;
+    if (c->unreachable) {
+        setup_advise(s, "%s. If a firewall blocks that port, open it.", c->unreachable);
+        setup_advise(s, "If this machine is behind NAT, join as an outbound member: %s",
+                     *c->j->token.host ? "use a token without --host" : "leave --address out");
+        return;
+    }
+    setup_advise(s, "The server must be able to connect to the members' %s ports: %s",
+                 c->n.plan.ssh ? "SSH" : "peer", members);
+    if (c->answered && c->answer.callers.n == 0)
+        setup_advise(s,
+                     "If this machine is behind NAT, first upgrade moat on the members and where "
+                     "the CA is, because their older release admits no outbound member.");
+}
+
 /* At its first start, the server requires that initial-cluster lists exactly the members. */
 static enum rc start_server(struct member_join *c, const char *granted)
 {
@@ -107,8 +131,7 @@ static enum rc start_server(struct member_join *c, const char *granted)
             service_disable(&n->server);
     }
     if (rc != RC_OK && !node_data_exists(n))
-        setup_advise(c->s, "The server must be able to connect to the members' %s ports: %s",
-                     n->plan.ssh ? "SSH" : "peer", tried);
+        advise_network(c, tried);
     return rc;
 }
 
@@ -129,7 +152,7 @@ static enum rc accept_grant(struct member_join *c, const struct message_answer *
     c->started = rc == RC_OK;
     if (rc == RC_OK && a->state == ANSWER_GRANTED)
         setup_say("%s has started at %s, and is catching up.", n->plan.name,
-                  plan_url(c->s, &n->plan, n->plan.client_port));
+                  plan_address_url(c->s, &n->plan));
     return rc;
 }
 
@@ -248,16 +271,56 @@ static enum rc make_or_resume_plan(void *arg)
     return rc == RC_OK ? join_plan_make(c->j, n, &c->replaced) : rc;
 }
 
+static enum rc request_until_granted(struct member_join *c)
+{
+    enum rc rc = await_grant(c);
+    for (int i = 1; i < REQUESTS_MAX && rc == RC_INVALID; i++) {
+        if (!join_plan_choose_again(c->j, &c->n, c->answer.name_taken))
+            break;
+        c->ssh_host = NULL; /* sshd must forward to the new ports */
+        rc = await_grant(c);
+    }
+    return rc;
+}
+
+/* Return why the member cannot use its address, or NULL. rc is the result of the request. */
+static const char *find_address_problem(struct member_join *c, enum rc rc)
+{
+    if (rc == RC_INVALID && c->answer.address_taken)
+        return setup_text(c->s, "Another member of the cluster has the address %s",
+                          c->n.plan.address);
+    if (rc == RC_OK)
+        c->unreachable = join_outbound_test(c->j, &c->n, &c->callers, &c->answer);
+    return c->unreachable;
+}
+
+/* The server starts only after the choice, so a fallback has no data to delete. The attendant
+ * removes the first learner when it reads the second request. */
+static enum rc request_address_or_name(struct member_join *c)
+{
+    struct node *n = &c->n;
+    enum rc rc = request_until_granted(c);
+    const char *problem = find_address_problem(c, rc);
+    if (problem && join_outbound_is_allowed(c->j, &n->plan)) {
+        setup_forget(c->s);
+        c->unreachable = NULL;
+        rc = join_outbound_fall_back(n, problem);
+        if (rc == RC_OK)
+            rc = request_until_granted(c);
+    }
+    /* The operator may open the firewall before repeating the command. */
+    if (rc == RC_INVALID && n->plan.outbound && c->answer.state == ANSWER_REFUSED) {
+        n->plan.outbound = false;
+        (void)!node_save(n);
+    }
+    return rc;
+}
+
 static enum rc request_membership(void *arg)
 {
     struct member_join *c = arg;
     struct node *n = &c->n;
-    enum rc rc = await_grant(c);
-    for (int i = 1; i < REQUESTS_MAX && rc == RC_INVALID; i++) {
-        if (!join_plan_choose_again(c->j, n, c->answer.name_taken))
-            break;
-        rc = await_grant(c);
-    }
+    enum rc rc = request_address_or_name(c);
     if (rc != RC_OK)
         return rc;
     n->plan.member_id = c->answer.member_id;
@@ -273,7 +336,11 @@ static enum rc catch_up(void *arg)
         return rc;
     if (!c->answered)
         rc = await_grant(c);
-    return handle_refusal(c, rc == RC_OK ? follow_answers(c, &c->answer) : rc);
+    rc = handle_refusal(c, rc == RC_OK ? follow_answers(c, &c->answer) : rc);
+    if (rc == RC_OK && c->n.plan.outbound &&
+        newcomer_list_members(c->j->newcomer, &c->s->arena, &c->members, &(struct err){0}) != RC_OK)
+        c->members = (struct pb_member_list_response){0};
+    return rc;
 }
 
 static enum rc serve(void *arg)
@@ -310,6 +377,8 @@ static const struct node_step steps[] = {
 static void print_result(struct member_join *c)
 {
     const struct plan *p = &c->n.plan;
+    if (p->outbound)
+        join_outbound_explain(&c->n, &c->members);
     if (c->answered) /* the member itself may not have applied its promotion yet */
         c->s->result.state = c->answer.state == ANSWER_VOTER ? "voter" : "learner";
     if (!c->answered)

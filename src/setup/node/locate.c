@@ -21,7 +21,7 @@ static bool ask_locally(struct node *n, struct pb_status_response *out)
 /* Another member may have taken over the address, so the name must match. */
 static bool answers_at_its_address(struct node *n)
 {
-    const struct slice url = slice_str(plan_url(n->s, &n->plan, n->plan.client_port));
+    const struct slice url = slice_before(slice_str(plan_client_urls(n->s, &n->plan)), ',');
     struct pb_diagnose_response seen;
     const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
                                         MEMBERSHIP_ASK_MS};

@@ -218,6 +218,7 @@ void membership_report(struct node *n)
     o->name = n->plan.name;
     o->member_id = known ? status.header->member_id : n->plan.member_id;
     o->client_dir = n->client_dir;
+    o->outbound = n->plan.outbound;
     if (!o->state)
         o->state = !known ? "unknown" : status.is_learner ? "learner" : "voter";
     output_result(o, n->s->changed);

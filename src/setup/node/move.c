@@ -402,7 +402,8 @@ enum rc move_if_wanted(struct node *n,
         return RC_OK;
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(m.next.address, p->address) != 0;
-    if (rc == RC_OK && !p->behind_nat) /* behind NAT, every start would wait for the answer */
+    /* Behind NAT, every start would wait for the answer. */
+    if (rc == RC_OK && !p->behind_nat && !p->outbound)
         rc = locate_check_not_copy(n, locate_member(n, p->member_id, false));
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
         return rc;

@@ -299,22 +299,24 @@ enum rc node_install(struct node *n, const struct message_answer *a, bool standb
     for (size_t i = 0; i < urls.n; i++)
         endpoints[i] = slice_str(urls.v[i]);
     pki_key_write_pkcs8(n->client_key, &key);
-    const struct profile_contents contents = {.settings = {.cluster = n->plan.cluster,
-                                                           .user = a->user,
-                                                           .endpoints = endpoints,
-                                                           .endpoints_n = urls.n,
-                                                           .standby_url = standby ? own : NULL,
-                                                           .ssh_url = n->plan.ssh_url,
-                                                           .ssh_id = n->plan.ssh_id,
-                                                           .ssh_hostkey = n->plan.ssh_hostkey,
-                                                           .ssh_route = n->plan.ssh,
-                                                           .ca_dir = n->plan.ca_dir},
-                                              .route = slice_str(a->route),
-                                              .cert = slice_str(a->client_cert),
-                                              .key = buf_slice(&key),
-                                              .servers = slice_str(a->servers),
-                                              .trust = slice_str(a->trust ? a->trust : ""),
-                                              .replace_user = true};
+    const struct profile_contents contents = {
+        .settings = {.cluster = n->plan.cluster,
+                     .user = a->user,
+                     .endpoints = endpoints,
+                     .endpoints_n = urls.n,
+                     .standby_url = standby ? own : NULL,
+                     .outbound_url = n->plan.outbound ? own : NULL,
+                     .ssh_url = n->plan.ssh_url,
+                     .ssh_id = n->plan.ssh_id,
+                     .ssh_hostkey = n->plan.ssh_hostkey,
+                     .ssh_route = n->plan.ssh,
+                     .ca_dir = n->plan.ca_dir},
+        .route = slice_str(a->route),
+        .cert = slice_str(a->client_cert),
+        .key = buf_slice(&key),
+        .servers = slice_str(a->servers),
+        .trust = slice_str(a->trust ? a->trust : ""),
+        .replace_user = true};
     enum rc rc = install_issuer(n, a);
     if (rc == RC_OK)
         rc = profile_write(n->client_dir, &contents, &s->err);

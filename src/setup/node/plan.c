@@ -5,6 +5,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/fields.h"
 #include "etcd/conf/conf.h"
+#include "setup/authority/member_url.h"
 #include "setup/command/setup.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
@@ -29,6 +30,7 @@ static const struct field plan_fields[] = {
     {"client_port", FIELD_NUMBER, offsetof(struct plan, client_port)},
     {"peer_port", FIELD_NUMBER, offsetof(struct plan, peer_port)},
     {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
+    {"outbound", FIELD_BOOL, offsetof(struct plan, outbound)},
     {"ssh", FIELD_BOOL, offsetof(struct plan, ssh)},
     {"ssh_port", FIELD_NUMBER, offsetof(struct plan, ssh_port)},
     {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},
@@ -183,6 +185,7 @@ enum rc plan_apply_flags(struct setup *s, struct plan *p)
         rc = host_choose_name(s, &p->name);
     if (rc == RC_OK && o->address)
         rc = host_check_address(s, o->address, p->behind_nat, &p->address);
+    p->outbound = p->outbound && !o->address;
     return rc;
 }
 
@@ -205,6 +208,13 @@ enum rc plan_check_flags(struct setup *s, const char *config, const struct plan 
 {
     struct plan now = *p;
     enum rc rc = plan_apply_flags(s, &now);
+    if (rc == RC_OK && p->outbound && !now.outbound) {
+        setup_advise(s, "Finish the join without that flag, and then run: moat join --address %s",
+                     now.address);
+        return err_set(&s->err, RC_EXISTS,
+                       "%s is still joining as an outbound member, and --address cannot change it",
+                       p->name);
+    }
     const char *const compared[][3] = {{"name", p->name, now.name},
                                        {"address", p->address, now.address},
                                        {"client-port",
@@ -255,7 +265,7 @@ const char *plan_start_command(struct setup *s, const struct plan *p, const char
 
 bool plan_has_lost_address(const struct plan *p)
 {
-    return !p->behind_nat && ip_is_address(p->address) && !host_is_own(p->address);
+    return !p->behind_nat && !p->outbound && ip_is_address(p->address) && !host_is_own(p->address);
 }
 
 void plan_advise_start(struct setup *s, const struct plan *p, const char *dir)
@@ -263,7 +273,7 @@ void plan_advise_start(struct setup *s, const struct plan *p, const char *dir)
     const char *to = s->options.address;
     if (!to)
         to = plan_has_lost_address(p) ? host_suggest_address(&s->arena) : p->address;
-    bool moves = strcmp(to, p->address) != 0;
+    bool moves = strcmp(to, p->address) != 0 || (p->outbound && s->options.address);
     setup_advise(s, "To %s %s, run:", moves ? "change the address of" : "start", p->name);
     setup_advise(s, "  %s%s%s", plan_start_command(s, p, dir),
                  moves ? setup_text(s, " --address %s", setup_word(s, to)) : "",
@@ -282,15 +292,38 @@ void plan_advise_move(struct setup *s, const struct plan *p)
 
 /* ---- Addresses ---- */
 
+static const char *url_at(struct setup *s, const char *host, int64_t port)
+{
+    return setup_text(s, "https://%s", host_and_port(s, host, (unsigned)port));
+}
+
+const char *plan_peer_host(struct setup *s, const struct plan *p)
+{
+    return p->outbound ? member_url_outbound_host(p->name, &s->arena) : p->address;
+}
+
 const char *plan_url(struct setup *s, const struct plan *p, int64_t port)
 {
-    return setup_text(s, "https://%s", host_and_port(s, p->address, (unsigned)port));
+    const bool is_local = p->outbound && port == p->client_port;
+    return url_at(s, is_local ? "127.0.0.1" : plan_peer_host(s, p), port);
+}
+
+const char *plan_address_url(struct setup *s, const struct plan *p)
+{
+    return url_at(s, p->address, p->client_port);
+}
+
+const char *plan_client_urls(struct setup *s, const struct plan *p)
+{
+    const char *first = url_at(s, plan_peer_host(s, p), p->client_port);
+    return p->outbound ? setup_text(s, "%s,%s", first, plan_address_url(s, p)) : first;
 }
 
 size_t plan_listen_hosts(const struct plan *p, const char *out[2])
 {
     /* A host name can resolve differently here (127.0.1.1) and on the other machines. */
-    if (strcmp(p->address, "localhost") != 0 && (p->behind_nat || !ip_is_address(p->address))) {
+    if (p->outbound ||
+        (strcmp(p->address, "localhost") != 0 && (p->behind_nat || !ip_is_address(p->address)))) {
         out[0] = "0.0.0.0";
         return 1;
     }

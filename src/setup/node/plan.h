@@ -21,10 +21,11 @@ struct plan {               /* no string of a loaded plan is NULL */
     const char *invitation; /* the token's ID; "" for `moat init` */
     const char *cluster;    /* as in a token; "" until init has created the CA */
     const char *name;
-    const char *address;
+    const char *address; /* of an outbound member: its LAN address, which may be outdated */
     int64_t client_port;
     int64_t peer_port;
     bool behind_nat;
+    bool outbound;    /* see core/text/outbound.h */
     bool ssh;         /* this machine's sshd forwards to the member */
     int64_t ssh_port; /* 0 unless it was given */
     const char *ssh_url;
@@ -76,8 +77,15 @@ void plan_advise_start(struct setup *s, const struct plan *p, const char *dir);
 /* Advise how to give the member another address. */
 void plan_advise_move(struct setup *s, const struct plan *p);
 
-/* Return the member's advertised URL for one of its ports. */
+/* Return the host of the member's peer URL: its address, or the name of an outbound member. */
+const char *plan_peer_host(struct setup *s, const struct plan *p);
+/* Return the member's advertised URL for one of its ports. For the client port of an outbound
+ * member, return the loopback URL instead, which works on this machine at any LAN address. */
 const char *plan_url(struct setup *s, const struct plan *p, int64_t port);
+/* Return the client URL with the member's address, also for an outbound member. */
+const char *plan_address_url(struct setup *s, const struct plan *p);
+/* Return the member's advertised client URLs, comma-separated. */
+const char *plan_client_urls(struct setup *s, const struct plan *p);
 /* Return the number of hosts on which the member listens, and store them in out. */
 size_t plan_listen_hosts(const struct plan *p, const char *out[2]);
 

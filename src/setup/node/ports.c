@@ -42,6 +42,25 @@ int ports_try(const char *host, unsigned port)
                                           .len = sizeof(struct sockaddr_in)});
 }
 
+int ports_listen(const char *address, unsigned port)
+{
+    const int on = 1;
+    struct io_address a = {.kind = IO_ADDRESS_TCP, .port = (uint16_t)port};
+    struct io_sockaddr sa[IO_SOCKADDRS_MAX];
+    size_t n;
+    snprintf(a.host, sizeof(a.host), "%s", address);
+    if (io_address_resolve(&a, sa, &n, NULL) != RC_OK)
+        return -1;
+    int fd = socket(sa->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return -1;
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+    if (bind(fd, &sa->any, sa->len) == 0 && listen(fd, SOMAXCONN) == 0)
+        return fd;
+    close(fd);
+    return -1;
+}
+
 bool ports_accepts(const char *host, unsigned port)
 {
     const struct timeval limit = {.tv_sec = 1};

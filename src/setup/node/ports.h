@@ -8,6 +8,8 @@ struct setup;
 
 /* Try to listen as the server would, without accepting connections. Returns 0 or an errno value. */
 int ports_try(const char *host, unsigned port);
+/* Return a listening socket on this IP address, or -1. */
+int ports_listen(const char *address, unsigned port);
 /* Return true if an address of the host accepts a connection within a second. */
 bool ports_accepts(const char *host, unsigned port);
 

@@ -10,7 +10,7 @@ static struct sshd_setup describe(struct node *n, const struct plan *p)
                                .uid = n->account.uid,
                                .gid = n->account.gid,
                                .address = p->address,
-                               .behind_nat = p->behind_nat,
+                               .behind_nat = p->behind_nat || p->outbound,
                                .client_port = (unsigned)p->client_port,
                                .peer_port = (unsigned)p->peer_port,
                                .ssh_port = (unsigned)p->ssh_port,
@@ -87,6 +87,6 @@ const char *node_client_command(struct node *n, struct route r)
 {
     struct setup *s = n->s;
     return setup_text(s, "moat join --renew --endpoints %s%s%s",
-                      setup_word(s, plan_url(s, &n->plan, n->plan.client_port)),
-                      r.pem ? " --ssh-route " : "", r.pem ? route_word(&r, &s->arena) : "");
+                      setup_word(s, plan_address_url(s, &n->plan)), r.pem ? " --ssh-route " : "",
+                      r.pem ? route_word(&r, &s->arena) : "");
 }

@@ -175,7 +175,8 @@ static bool can_dial_self(struct publishing *p)
 {
     const struct plan *plan = &p->n->plan;
     struct route_host h;
-    if (plan->behind_nat || !route_find_host(&p->route, plan->address, &p->s->arena, &h))
+    if (plan->behind_nat || plan->outbound ||
+        !route_find_host(&p->route, plan->address, &p->s->arena, &h))
         return false;
     return !host_resolves_to_loopback(plan->address) || ports_accepts(plan->address, h.port);
 }
@@ -227,7 +228,7 @@ static enum rc advance_move(struct publishing *p)
 static bool is_listed(struct publishing *p)
 {
     struct route_host h;
-    return route_find_host(&p->route, p->n->plan.address, &p->s->arena, &h) &&
+    return route_find_host(&p->route, plan_peer_host(p->s, &p->n->plan), &p->s->arena, &h) &&
            strcmp(setup_text(p->s, "%u %s", h.port, h.key), p->ssh_host) == 0;
 }
 
@@ -410,7 +411,8 @@ enum rc ssh_publish_if_running(struct setup *s)
     struct plan wanted = n.plan;
     if (plan_apply_flags(s, &wanted) != RC_OK)
         return s->err.rc;
-    if (!is_ready(&n) || strcmp(wanted.address, n.plan.address) != 0 || !node_data_is_in_use(&n))
+    if (!is_ready(&n) || strcmp(plan_peer_host(s, &wanted), plan_peer_host(s, &n.plan)) != 0 ||
+        !node_data_is_in_use(&n))
         return RC_END;
     s->options.has_ssh = false; /* here, --ssh may differ from the plan */
     enum rc rc = plan_check_flags(s, n.places.config, &n.plan);

@@ -1,6 +1,7 @@
 /* endpoints - compares endpoints, and derives a client directory's endpoints from a member list. */
 #include "core/base/ip.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "net/fetch/endpoint.h"
 #include "setup/profile/inner.h"
 
@@ -64,8 +65,17 @@ static bool is_advertised(const struct pb_member_list_response *r, struct slice 
     return false;
 }
 
+static bool is_current(const struct profile_settings *s, const struct pb_member_list_response *r,
+                       struct slice url)
+{
+    return is_advertised(r, url) || (s->outbound_url && slice_is(url, s->outbound_url));
+}
+
+/* In another site, an outbound member's LAN address leads to a stranger. */
 static void add_member(struct url_list *list, const struct pb_member *m, bool local)
 {
+    if (outbound_in_urls(m->peer_urls, m->peer_urls_n))
+        return;
     for (size_t i = 0; i < m->client_urls_n; i++)
         if (endpoints_contain(list->v, list->n, m->client_urls[i]))
             return;
@@ -85,9 +95,9 @@ struct url_list endpoints_update(const struct profile_settings *s, struct slice 
     bool local = is_loopback(answered);
     bool direct = false;
     for (size_t i = 0; i < s->endpoints_n; i++)
-        direct |= is_advertised(r, s->endpoints[i]);
+        direct |= is_current(s, r, s->endpoints[i]);
     for (size_t i = 0; i < s->endpoints_n; i++)
-        if (!direct || slice_eq(s->endpoints[i], answered) || is_advertised(r, s->endpoints[i]))
+        if (!direct || slice_eq(s->endpoints[i], answered) || is_current(s, r, s->endpoints[i]))
             list.v[list.n++] = s->endpoints[i];
     for (size_t i = 0; direct && i < r->members_n; i++)
         if (!r->members[i].is_learner)

@@ -31,7 +31,8 @@ struct profile_settings {
     /* A learner rejects most requests, so it is used only if a command names its client URL. */
     const struct slice *learners; /* optional: from the last member list */
     size_t learners_n;
-    const char *standby_url; /* optional: the client URL of the standby that has joined here */
+    const char *standby_url;  /* optional: the client URL of the standby that has joined here */
+    const char *outbound_url; /* optional: the loopback URL of the outbound member that is here */
     const char *ssh_url; /* optional: the value of --ssh-url with which to reach the endpoints */
     const char *ssh_id;  /* optional: the value of --ssh-id that belongs to ssh_url */
     const char *ssh_hostkey; /* optional: the value of --ssh-hostkey that belongs to ssh_url */

@@ -51,10 +51,15 @@ static enum rc take_pair(struct slice key, const struct yml_node *value, struct 
 {
     const struct {
         const char *name, **value;
-    } texts[] = {{"cluster", &s->cluster},         {"user", &s->user},
-                 {"ssh-url", &s->ssh_url},         {"ssh-id", &s->ssh_id},
-                 {"ssh-hostkey", &s->ssh_hostkey}, {"tunnel", &s->tunnel},
-                 {"ca-dir", &s->ca_dir},           {"standby-url", &s->standby_url}};
+    } texts[] = {{"cluster", &s->cluster},
+                 {"user", &s->user},
+                 {"ssh-url", &s->ssh_url},
+                 {"ssh-id", &s->ssh_id},
+                 {"ssh-hostkey", &s->ssh_hostkey},
+                 {"tunnel", &s->tunnel},
+                 {"ca-dir", &s->ca_dir},
+                 {"standby-url", &s->standby_url},
+                 {"outbound-url", &s->outbound_url}};
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (slice_is(key, texts[i].name))
             return take_text(value, texts[i].name, arena, texts[i].value, err);
@@ -92,6 +97,7 @@ enum rc profile_parse(struct slice text, struct arena *arena, struct profile_set
     struct profile_settings s = {.cluster = "",
                                  .user = "",
                                  .standby_url = "",
+                                 .outbound_url = "",
                                  .ssh_url = "",
                                  .ssh_id = "",
                                  .ssh_hostkey = "",
@@ -145,6 +151,7 @@ void profile_format(const struct profile_settings *s, struct buf *out)
     for (size_t i = 0; i < s->learners_n; i++)
         put_line(out, "  - ", s->learners[i]);
     put_line(out, "standby-url: ", or_empty(s->standby_url));
+    put_line(out, "outbound-url: ", or_empty(s->outbound_url));
     buf_append_str(out, s->ssh_route ? "ssh-route: true\n" : "");
     put_line(out, "ssh-url: ", or_empty(s->ssh_url));
     put_line(out, "ssh-id: ", or_empty(s->ssh_id));

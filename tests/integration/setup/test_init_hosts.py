@@ -119,7 +119,7 @@ def unreachable(scratch):
     tokens = tokens_of(init, 2)
     site.sh("etcd-2", "nft 'add table inet f; add chain inet f in { type filter hook input priority 0; };"
                       "add rule inet f in tcp dport 2380 drop'")
-    join = site.start("etcd-2", f"moat join {tokens[0]}")
+    join = site.start("etcd-2", f"moat join --address 10.0.0.2 {tokens[0]}")
     same(join.process.wait(90), 1, join.log())
     join.logs("10.0.0.2:2380")
     init.logs("could not reach the new member at 10.0.0.2:2380")
