@@ -5,6 +5,7 @@
 #include "db/member/lease_messages.h"
 #include "db/member/load_test.h"
 #include "server/peer/sparse_part.h"
+#include "server/peer/ticket.h"
 #include "server/peer/transfer.h"
 
 enum { RENEW = 72, LEASE_TIMES = 74, LOAD_TEST = 75 };
@@ -31,6 +32,18 @@ static void unpack_part(struct slice message)
     must(part.n <= message.n);
 }
 
+/* The request for a call-back, or the preface that answers it. */
+static void try_ticket(struct slice in)
+{
+    AUTO(buf_fini) struct buf out = {0};
+    struct ticket_request request;
+    if (ticket_request_decode(in, &request) == RC_OK)
+        ticket_request_encode(&request, &out);
+    else if (ticket_preface_decode(in, &request.ticket) == RC_OK)
+        ticket_preface_encode(&request.ticket, &out);
+    must(out.n == 0 || slice_eq(in, buf_slice(&out)));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
     AUTO(buf_fini) struct buf out = {0};
@@ -39,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
     struct load_test_message test;
     if (n == 0)
         return 0;
+    try_ticket(slice_of(data, n));
     if (data[0] == TRANSFER_SPARSE)
         unpack_part(slice_of(data, n));
     const struct slice body = slice_of(data + 1, n - 1);

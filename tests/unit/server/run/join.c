@@ -122,12 +122,12 @@ static struct joined join_with(const struct web *w, const char *more)
 }
 
 /* As founder 7 of the cluster that the web server describes. */
-static enum rc check_new(const struct conf *conf, struct err *err)
+static enum rc check_new(struct conf *conf, struct err *err)
 {
     struct identity id = {.member_id = 7, .cluster_id = 0xcafe};
     enum join_outcome outcome;
     struct peer_transport t = {0};
-    struct first_start f = {.conf = (struct conf *)conf, .id = &id, .peer_transport = &t};
+    struct first_start f = {.conf = conf, .id = &id, .peer_transport = &t};
     enum rc rc = join_check_new(&f, &outcome, err);
     buf_fini(&t.first_contacts);
     return rc;

@@ -336,6 +336,74 @@ static void an_exempt_host_is_always_retried_quickly(void **state)
     assert_true(client->longest_pause_ms <= SSH_RETRY_QUICK_MS_MAX);
 }
 
+static void start_outbound(struct world *w, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        start(w, SSH_SHARE_MEMBER)->retry.sharers = count;
+        run_ms(w, rng_below(&w->rng, 1000));
+    }
+}
+
+static bool all_are_connected(const struct world *w)
+{
+    for (size_t i = 0; i < w->n; i++)
+        if (!w->programs[i].connected)
+            return false;
+    return true;
+}
+
+/* The host is off, then rejects connections, and then has an sshd but no server yet. */
+static void outbound_members_behind_one_nat_are_never_blocked_by_a_boot(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 12 * SEEDS; seed++) {
+        const unsigned count = 1 + (unsigned)(seed % 3);
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_UNANSWERED);
+        start_outbound(&w, count);
+        run(&w, rng_below(&w.rng, 60));
+        w.sshd = SSH_ATTEMPT_FAILED;
+        run(&w, rng_below(&w.rng, 5));
+        w.sshd = SSH_ATTEMPT_EARLY;
+        run(&w, rng_below(&w.rng, seed % 2 ? 10 : 200));
+        w.sshd = SSH_ATTEMPT_WORKED;
+        run(&w, count < 3 ? 28 : 35);
+        assert_true(all_are_connected(&w));
+        assert_int_equal(w.blocked, 0);
+    }
+}
+
+static void outbound_members_return_within_5_s_of_a_quick_boot(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_UNANSWERED);
+        start_outbound(&w, 2);
+        run(&w, 20);
+        w.sshd = SSH_ATTEMPT_EARLY;
+        run_ms(&w, rng_below(&w.rng, SSH_RETRY_OUTBOUND_MS));
+        w.sshd = SSH_ATTEMPT_WORKED;
+        run(&w, 5);
+        assert_true(all_are_connected(&w));
+    }
+}
+
+static void a_block_of_a_shared_nat_ends(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 4 * SEEDS; seed++) {
+        struct world w;
+        world_init(&w, seed, SSH_ATTEMPT_WORKED);
+        for (int i = 0; i < 6; i++)
+            (void)passes_ufw(&w);
+        start_outbound(&w, 2 + seed % 2);
+        run(&w, 120);
+        assert_true(w.blocked > 1);
+        assert_true(all_are_connected(&w));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -351,6 +419,9 @@ int main(void)
         cmocka_unit_test(sessions_that_end_at_once_leave_room_for_the_administrator),
         cmocka_unit_test(a_silent_host_or_a_hub_is_retried_quickly_for_two_minutes),
         cmocka_unit_test(an_exempt_host_is_always_retried_quickly),
+        cmocka_unit_test(outbound_members_behind_one_nat_are_never_blocked_by_a_boot),
+        cmocka_unit_test(outbound_members_return_within_5_s_of_a_quick_boot),
+        cmocka_unit_test(a_block_of_a_shared_nat_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
