@@ -6,7 +6,6 @@
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
 #include "core/text/json_write.h"
-#include "core/text/outbound.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -43,100 +42,31 @@ static struct slice status_text(struct ctl *ctl)
     return move_to_arena(ctl, &text);
 }
 
-int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n)
-{
-    const struct pb_member_list_request request = {.linearizable = true};
-    struct pb_member_list_response r;
-    int code;
-    const struct slice *endpoints = ctl->settings.endpoints;
-    ctl->calls.client = ctl_client(ctl, endpoints, ctl->settings.endpoints_n, &code);
-    if (!ctl->calls.client)
-        return code;
-    if (ctl_try(ctl, METHOD_MEMBER_LIST, &request, &r) != RC_OK)
-        return ctl_call_failed(ctl, EXIT_ERROR,
-                               "failed to fetch endpoints from etcd cluster member list: %s");
-    client_free(ctl->calls.client);
-    ctl->calls.client = NULL;
-    *n = 0;
-    for (size_t i = 0; i < r.members_n; i++)
-        *n += r.members[i].client_urls_n;
-    struct slice *all = arena_alloc(&ctl->arena, (*n + 1) * sizeof(*all));
-    size_t at = 0;
-    for (size_t i = 0; i < r.members_n; i++) {
-        const struct pb_member *m = &r.members[i];
-        for (size_t j = 0; j < outbound_usable_urls(m->client_urls, m->client_urls_n); j++)
-            all[at++] = m->client_urls[j];
-    }
-    *out = all;
-    *n = at;
-    return EXIT_OK;
-}
-
-static bool is_listed(const struct pb_member *m, const struct slice *endpoints, size_t n)
-{
-    for (size_t i = 0; i < m->client_urls_n; i++)
-        if (endpoints_contain(endpoints, n, m->client_urls[i]))
-            return true;
-    return false;
-}
-
-bool ctl_add_outbound_members(struct ctl *ctl, const struct slice **endpoints, size_t *n)
-{
-    struct pb_member_list_response r;
-    if (flag_bool(ctl->flags, "cluster") ||
-        connect_origin(&ctl->choice, "endpoints") != CONNECT_DIRECTORY)
-        return true;
-    if (ctl_try(ctl, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0}, &r) != RC_OK)
-        return false;
-    struct slice *all = arena_alloc(&ctl->arena, (*n + r.members_n) * sizeof(*all));
-    *endpoints = memcpy(all, *endpoints, *n * sizeof(*all));
-    for (size_t i = 0; i < r.members_n; i++) {
-        const struct pb_member *m = &r.members[i];
-        if (!m->is_learner && m->client_urls_n > 0 && outbound_is_url(m->client_urls[0]) &&
-            !(r.header && r.header->member_id == m->id) && !is_listed(m, all, *n))
-            all[(*n)++] = m->client_urls[0];
-    }
-    return true;
-}
-
-/* Extend the answers to the n endpoints, which begin with those that already have an answer. */
-static void add_answers(struct ctl *ctl, struct answers *all, const struct slice *endpoints,
-                        size_t n)
-{
-    struct answer *v = arena_zalloc(&ctl->arena, (n + 1) * sizeof(*v));
-    for (size_t i = 0; i < n; i++)
-        v[i] = i < all->n ? all->v[i] : (struct answer){.endpoint = endpoints[i]};
-    *all = (struct answers){v, n};
-}
-
-/* Call `one` for each endpoint, with a separate client for each. With --cluster, the endpoints are
- * the client URLs of all members. */
+/* Call `one` for each target, with a separate client for each. */
 static int query_endpoints(struct ctl *ctl, struct answers *all,
                            void (*one)(struct ctl *, struct answer *))
 {
-    const struct slice *endpoints = ctl->settings.endpoints;
-    size_t n = ctl->settings.endpoints_n;
-    bool complete = false;
-    int code =
-        flag_bool(ctl->flags, "cluster") ? ctl_cluster_endpoints(ctl, &endpoints, &n) : EXIT_OK;
-    if (code != EXIT_OK)
-        return code;
-    add_answers(ctl, all, endpoints, n);
-    for (size_t i = 0; i < n; i++) {
-        ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
+    AUTO(buf_fini) struct buf answers = {0};
+    struct ctl_targets targets;
+    int code = ctl_targets_list(ctl, &targets);
+    for (; code == EXIT_OK && all->n < targets.n; all->n++) {
+        struct answer a = {.endpoint = targets.urls[all->n]};
+        ctl->calls.client = ctl_client(ctl, &targets.urls[all->n], 1, &code);
         if (!ctl->calls.client)
             return code;
         buf_clear(&ctl->calls.status.explain);
-        one(ctl, &all->v[i]);
-        all->v[i].explain = arena_copy(&ctl->arena, buf_slice(&ctl->calls.status.explain));
-        if (!complete && all->v[i].answered) {
-            complete = ctl_add_outbound_members(ctl, &endpoints, &n);
-            add_answers(ctl, all, endpoints, n);
-        }
+        one(ctl, &a);
+        a.explain = arena_copy(&ctl->arena, buf_slice(&ctl->calls.status.explain));
+        buf_append(&answers, &a, sizeof(a));
+        if (a.answered)
+            ctl_targets_answered(ctl, &targets, all->n);
         client_free(ctl->calls.client);
         ctl->calls.client = NULL;
     }
-    return EXIT_OK;
+    all->v = arena_alloc(&ctl->arena, answers.n + sizeof(*all->v));
+    if (answers.n > 0)
+        memcpy(all->v, answers.p, answers.n);
+    return code;
 }
 
 static void explain_failures(const struct ctl *ctl, const struct answers *all)

@@ -122,12 +122,19 @@ int ctl_ask_password(struct ctl *ctl, const char *prompt, struct slice *out);
 /* Read a password from the next line of standard input, which must contain one word. */
 int ctl_read_password(struct ctl *ctl, struct slice *out);
 
-/* Get the client URLs of all members. On failure, print the error and return an exit code. */
-int ctl_cluster_endpoints(struct ctl *ctl, const struct slice **out, size_t *n);
-/* A client directory does not list the outbound members of other machines. If the n endpoints are
- * the directory's, ask the connected server for those members, and add their URLs. Returns false if
- * the server has not answered. */
-bool ctl_add_outbound_members(struct ctl *ctl, const struct slice **endpoints, size_t *n);
+/* The servers of a command that contacts each one (targets.c). */
+struct ctl_targets {
+    const struct slice *urls;
+    size_t n;
+    size_t directory_n; /* how many of the first URLs are from the client directory */
+    bool has_outbound;  /* the outbound members have been added */
+};
+/* List the client URLs of all members with --cluster, and otherwise the endpoints. On failure,
+ * print the error and return an exit code. */
+int ctl_targets_list(struct ctl *ctl, struct ctl_targets *out);
+/* Call this when target i has answered ctl->calls.client. It may change the later targets: a client
+ * directory lacks the outbound members of other machines, so they are added. */
+void ctl_targets_answered(struct ctl *ctl, struct ctl_targets *t, size_t i);
 
 int ctl_print_role(const struct ctl *ctl, struct slice name,
                    const struct pb_auth_role_get_response *r);

@@ -113,23 +113,20 @@ static bool defragment(struct ctl *ctl, struct slice endpoint)
 int cmd_defrag(struct ctl *ctl)
 {
     bool failed = false;
-    bool complete = false;
     ctl->offline = flag_changed(ctl->flags, "data-dir");
     int code = ctl_setup(ctl);
     if (code != EXIT_OK)
         return code;
     if (ctl->offline)
         return ctl->caller->offline(ctl->cli);
-    const struct slice *endpoints = ctl->settings.endpoints;
-    size_t n = ctl->settings.endpoints_n;
-    if (flag_bool(ctl->flags, "cluster"))
-        code = ctl_cluster_endpoints(ctl, &endpoints, &n);
-    for (size_t i = 0; code == EXIT_OK && i < n; i++) {
-        ctl->calls.client = ctl_client(ctl, &endpoints[i], 1, &code);
-        if (ctl->calls.client && !defragment(ctl, endpoints[i]))
+    struct ctl_targets targets;
+    code = ctl_targets_list(ctl, &targets);
+    for (size_t i = 0; code == EXIT_OK && i < targets.n; i++) {
+        ctl->calls.client = ctl_client(ctl, &targets.urls[i], 1, &code);
+        if (ctl->calls.client && defragment(ctl, targets.urls[i]))
+            ctl_targets_answered(ctl, &targets, i);
+        else
             failed = true;
-        else if (ctl->calls.client && !complete)
-            complete = ctl_add_outbound_members(ctl, &endpoints, &n);
         client_free(ctl->calls.client);
         ctl->calls.client = NULL;
     }

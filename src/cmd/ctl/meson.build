@@ -26,6 +26,7 @@ lib = static_library(folder.underscorify(), files(
   'progress.c',
   'role.c',
   'snapshot.c',
+  'targets.c',
   'txn.c',
   'user.c',
   'user_usage.c',
