@@ -12,9 +12,10 @@
 #include "db/state/members.h"
 #include "net/io/loop.h"
 
-/* A user is the name in a client certificate. A request beyond these two limits is refused. */
-#define OUTBOUND_STREAMS_MAX      256u
-#define OUTBOUND_USER_STREAMS_MAX 64u
+/* A user is the name in a client certificate. A request beyond these two limits is refused.
+ * The total leaves half of an outbound member's call-back connections to Raft. */
+#define OUTBOUND_STREAMS_MAX      128u
+#define OUTBOUND_USER_STREAMS_MAX 32u
 /* A request beyond the next four limits waits. The unanswered call-backs are counted for each
  * outbound member, and leave most of the transport's call-backs to Raft. */
 #define OUTBOUND_CALLS_MAX        12u

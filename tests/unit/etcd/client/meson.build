@@ -6,6 +6,7 @@ foreach name : [
   'foreign',
   'load',
   'message',
+  'outbound_route',
   'secure',
   'session',
   'status',

@@ -28,6 +28,19 @@ static void test_all_are_peers_and_started_voters_are_endpoints(void **state)
     assert_true(slice_eq(buf_slice(&text), slice_str(file)));
 }
 
+static void test_no_url_of_an_outbound_member_is_used(void **state)
+{
+    const struct slice list =
+        SLICE_LIT("[{\"clientURLs\":[\"https://b.moat.invalid:2\",\"https://192.168.1.10:2\"],"
+                  "\"peerURLs\":[\"https://b.moat.invalid:1\"]},"
+                  "{\"peerURLs\":[\"https://a:1\"],\"clientURLs\":[\"https://a:2\"]}]");
+    AUTO(member_urls_fini) struct member_urls found = {0};
+    (void)state;
+    assert_int_equal(member_urls_read_members(list, &found, NULL), RC_OK);
+    assert_true(found.peers.n == 1 && found.clients.n == 1 && !found.incomplete);
+    assert_string_equal(found.clients.v[0], "https://a:2");
+}
+
 static void test_a_text_that_is_cut_or_goes_on_is_refused(void **state)
 {
     struct member_urls found = {0};
@@ -61,6 +74,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all_are_peers_and_started_voters_are_endpoints),
+        cmocka_unit_test(test_no_url_of_an_outbound_member_is_used),
         cmocka_unit_test(test_a_text_that_is_cut_or_goes_on_is_refused),
         cmocka_unit_test(test_urls_beyond_the_limit_are_left_out),
     };

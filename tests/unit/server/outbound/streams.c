@@ -3,6 +3,8 @@
 #include "core/base/mem.h"
 #include "net/io/blocking.h"
 #include "net/io/dial.h"
+#include "server/peer/call_back.h"
+#include "server/peer/call_back_stream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,6 +16,10 @@
 #define CLIENTS_MAX 400
 #define LEAF        "leaf.moat.invalid:2379\n"
 #define OTHER_LEAF  "other.moat.invalid:2380\n"
+
+_Static_assert(2 * OUTBOUND_CALLS_MAX < CALL_BACK_PENDING_MAX &&
+                   2 * OUTBOUND_STREAMS_MAX <= CALL_BACK_STREAMS_MAX,
+               "clients leave half of the call-backs to Raft");
 
 struct side {
     struct layer_below below;
