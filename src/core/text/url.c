@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/base/text.h"
 #include "core/base/value.h"
+#include "core/text/outbound.h"
 #include "core/text/url_split.h"
 
 #include <ctype.h>
@@ -188,12 +189,19 @@ void conf_url_fini(struct conf_url *url)
     *url = (struct conf_url){0};
 }
 
+/* An outbound member's name comes first, because clients use a member's first URL. */
+static int compare_urls(const char *a, const char *b)
+{
+    int order = outbound_is_url(slice_str(b)) - outbound_is_url(slice_str(a));
+    return order != 0 ? order : strcmp(a, b);
+}
+
 /* Insert the URL in sorted order. A duplicate is freed instead. */
 static void insert(struct conf_urls *urls, struct conf_url url)
 {
     size_t at = 0;
     int order = 1;
-    while (at < urls->n && (order = strcmp(urls->v[at].text, url.text)) < 0)
+    while (at < urls->n && (order = compare_urls(urls->v[at].text, url.text)) < 0)
         at++;
     if (at < urls->n && order == 0) {
         conf_url_fini(&url);

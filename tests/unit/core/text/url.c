@@ -101,6 +101,16 @@ static void test_every_cut_of_a_url_is_judged(void **state)
     }
 }
 
+static void test_an_outbound_name_precedes_the_lan_address(void **state)
+{
+    AUTO(conf_urls_fini) struct conf_urls urls = {0};
+    const struct slice list = SLICE_LIT("https://10.0.0.2:1,https://b.moat.invalid:1,https://a:1");
+    (void)state;
+    assert_int_equal(conf_urls_parse(list, &urls, NULL), RC_OK);
+    assert_string_equal(urls.v[0].host, "b.moat.invalid");
+    assert_string_equal(urls.v[1].host, "10.0.0.2");
+}
+
 static void test_lists_are_sorted_and_unique(void **state)
 {
     struct conf_urls urls;
@@ -196,6 +206,7 @@ int main(void)
         cmocka_unit_test(test_accepted),
         cmocka_unit_test(test_refused),
         cmocka_unit_test(test_every_cut_of_a_url_is_judged),
+        cmocka_unit_test(test_an_outbound_name_precedes_the_lan_address),
         cmocka_unit_test(test_lists_are_sorted_and_unique),
         cmocka_unit_test(test_lists_have_a_limit),
         cmocka_unit_test(test_only_addresses_are_bound),
