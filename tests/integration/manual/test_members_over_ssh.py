@@ -410,8 +410,36 @@ def failed_login(scratch):
     removal_revokes(site, "etcd-3")
 
 
-# ---- Members behind NAT ----
+# ---- Members through a hub, with the settings in docs/reference/connecting.md ----
 
+CERTIFICATES = """
+moat pki init
+for n in 1 2 3; do moat pki issue m$n --profile member --host localhost; done
+moat pki issue root --profile client
+"""
+AUTHORIZE = r"""
+useradd --system --create-home --shell /usr/sbin/nologin --password '*' tun
+install -d ~tun/.ssh
+OPEN='permitopen="localhost:7001",permitopen="localhost:7002",permitopen="localhost:7003"'
+for n in 1 2 3; do
+  echo "restrict,port-forwarding,permitlisten=\"localhost:700$n\",$OPEN $(cat m$n.pub)"
+done >~tun/.ssh/authorized_keys
+printf 'Match User tun\n    AllowStreamLocalForwarding no\n    ClientAliveInterval 5\n' >>/etc/ssh/sshd_config
+"""
+START = r"""
+SSH="--ssh-url tun@hub --ssh-id m$N --ssh-hostkey $(cut -d ' ' -f 2 hub.pub)"
+moat tunnel -f $SSH -R 700$N:127.0.0.1:2380
+moat server --name m$N --pki pki $SSH \
+    --listen-client-urls https://127.0.0.1:2379 --advertise-client-urls https://localhost:2379 \
+    --listen-peer-urls https://127.0.0.1:2380 --initial-advertise-peer-urls https://localhost:700$N \
+    --initial-cluster m1=https://localhost:7001,m2=https://localhost:7002,m3=https://localhost:7003 \
+    2>server.log &
+"""
+AWAIT_HEALTH = """
+export ETCDCTL_ENDPOINTS=https://localhost:2379 ETCDCTL_CACERT=pki/servers.pem
+export ETCDCTL_CERT=root/cert.pem ETCDCTL_KEY=root/key.pem
+until moat ctl endpoint health; do sleep 0.1; done
+"""
 MASQUERADE = ("add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; "
               "add rule ip nat out oifname wan masquerade")
 
@@ -442,20 +470,18 @@ def through_hub(scratch, start_hub):
            "ip link set internet up")
     lab.write("/etc/ssh/sshd_config", "")
     members = [behind_nat(lab, n) for n in (1, 2, 3)]
-    certificates, key, authorize, start, health, write = blocks(PAGE, "Connect members through a hub")
-    Shell(lab).run(certificates)
+    Shell(lab).sh(CERTIFICATES)
     for n, member in enumerate(members, 1):
-        member.run(key)
+        member.sh(f"ssh-keygen -q -t ed25519 -N '' -C m{n} -f m{n}")
         member.sh(f"cp -r ../pki/issued/m{n} pki; cp -r ../pki/issued/root .; cp m{n}.pub ..")
         shutil.copy(HOST_KEY + ".pub", f"/home/root/m{n}/hub.pub")
-    Shell(lab).run(authorize)
+    Shell(lab).sh(AUTHORIZE)
     hub = start_hub(lab, *Path("/etc/ssh/sshd_config").read_text("ascii").splitlines())
     for member in members:
-        member.run(start)
-    *variables, is_healthy = health.text.splitlines()
+        member.sh(START)
     for member in members:
-        member.sh("\n".join([*variables, f"until {is_healthy}; do sleep 0.1; done"]))
-        member.run(write)
+        member.sh(AWAIT_HEALTH)
+        has(member.sh("moat ctl put greeting hello"), "OK")
     hub.logs("203.0.113.1", "203.0.113.2", "203.0.113.3")
     check("192.168.0.2" not in hub.log(), "the hub sees the members' own address")
     has(members[0].sh("moat ctl get greeting -w fields"), '"Version" : 3')
