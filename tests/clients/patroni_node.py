@@ -34,16 +34,16 @@ NAMESPACE = [
 CONFIGURATION = """
 scope: test
 name: {name}
-restapi: {{listen: "127.0.0.1:{rest}", connect_address: "127.0.0.1:{rest}"}}
+restapi: {{listen: "{listen}:{rest}", connect_address: "{host}:{rest}"}}
 {api}: {{hosts: "{etcd}"{login}}}
 bootstrap:
   dcs: {{ttl: 20, loop_wait: 1, retry_timeout: 5, postgresql: {{use_pg_rewind: true}}}}
   initdb: [encoding: UTF8, locale: C, data-checksums]
-  pg_hba: ["local all all trust", "host all all 127.0.0.1/32 trust",
-           "host replication all 127.0.0.1/32 trust"]
+  pg_hba: ["local all all trust", "host all all {network} trust",
+           "host replication all {network} trust"]
 postgresql:
-  listen: "127.0.0.1:{port}"
-  connect_address: "127.0.0.1:{port}"
+  listen: "{listen}:{port}"
+  connect_address: "{host}:{port}"
   data_dir: {folder}/data
   bin_dir: {bin}
   pgpass: {folder}/pgpass
@@ -66,6 +66,10 @@ def environment():
 class Node:
     """Patroni and the PostgreSQL that it runs."""
 
+    # A subclass can put the node on another host. `inside` is the command that enters that host's network.
+    host, listen, network = "127.0.0.1", "127.0.0.1", "127.0.0.1/32"
+    inside = ()
+
     def __init__(self, scratch, etcd, name, login="", api="etcd3"):
         self.folder = scratch.sub(name)
         self.port, self.rest = free_port(), free_port()
@@ -77,6 +81,9 @@ class Node:
             file.write(
                 CONFIGURATION.format(
                     name=name,
+                    host=self.host,
+                    listen=self.listen,
+                    network=self.network,
                     rest=self.rest,
                     api=api,
                     etcd=etcd,
@@ -98,7 +105,7 @@ class Node:
         namespace = NAMESPACE if os.geteuid() == 0 else []
         with open(os.path.join(self.folder, "log"), "ab") as log:
             self.process = subprocess.Popen(
-                [*namespace, PATRONI, self.configuration],
+                [*self.inside, *namespace, PATRONI, self.configuration],
                 env=environment(),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -116,12 +123,15 @@ class Node:
         with open(os.path.join(self.folder, "log"), encoding="utf-8", errors="replace") as file:
             return file.read()[-3000:]
 
+    def curl(self, path, *options):
+        return run([*self.inside, "curl", "-s", *options, f"http://127.0.0.1:{self.rest}/{path}"])
+
     def state(self):
         """What Patroni's REST interface says, or None.
 
         This request depends only on Patroni and its PostgreSQL, not on the server under test. If it
         hangs, wait_for_role asks again, and shows Patroni's log in the end."""
-        status, out, _ = run(["curl", "-s", "--max-time", "20", f"http://127.0.0.1:{self.rest}/patroni"])
+        status, out, _ = self.curl("patroni", "--max-time", "20")
         return json.loads(out) if status == 0 else None
 
     def is_running_as(self, *roles):
@@ -130,7 +140,7 @@ class Node:
 
     def is_published_as(self, role):
         """Whether the keys in etcd show this node as a running "leader" or "replica"."""
-        status, out, _ = run(["curl", "-sf", f"http://127.0.0.1:{self.rest}/cluster"])
+        status, out, _ = self.curl("cluster", "-f")
         members = json.loads(out)["members"] if status == 0 else []
         return (self.name, role, "running") in [(m["name"], m["role"], m["state"]) for m in members]
 
@@ -153,6 +163,7 @@ class Node:
         """Run SQL; return what it answers, or None if it fails."""
         status, out, _ = run(
             [
+                *self.inside,
                 PSQL,
                 "-h",
                 "127.0.0.1",
