@@ -22,6 +22,9 @@
 #define SENDER_SOURCE_MS      500u /* timeout for connecting to a source address */
 #define SENDER_BACKOFF_MS_MIN 50u
 #define SENDER_BACKOFF_MS_MAX 1000u
+/* An outbound member retries sooner for its first failures, because no member can connect to it. */
+#define SENDER_OUTBOUND_MS_MAX   250u
+#define SENDER_OUTBOUND_FAILURES 100u
 /* A connection that has carried a ping is opened again almost at once, because a refused attempt
  * shows that the member's process is gone (consensus_unreachable). One attempt is not enough: the
  * kernel closes the sockets of a dying process one after another. */

@@ -53,6 +53,7 @@ struct sender {
     bool logged;       /* a failure was logged since the last successful connection */
     bool explained;    /* last_error describes the current attempt or connection */
     unsigned failures; /* number of failures since the last successful connection */
+    uint64_t attempts; /* of an outbound member since then; `failures` omits repeated reasons */
 };
 
 static inline void sender_start_timer(struct sender *o, uint64_t ms)

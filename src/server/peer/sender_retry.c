@@ -36,7 +36,9 @@ void sender_retry_later(struct sender *o, const char *why)
         return;
     }
     sender_log_failure(o, why);
-    uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN, SENDER_BACKOFF_MS_MAX);
+    bool is_quick = o->peers->is_outbound && o->attempts++ < SENDER_OUTBOUND_FAILURES;
+    uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN,
+                               is_quick ? SENDER_OUTBOUND_MS_MAX : SENDER_BACKOFF_MS_MAX);
     sender_start_timer(o, ms + rng_below(o->peers->env->rng, ms));
 }
 
@@ -48,6 +50,7 @@ void sender_retry_reset(struct sender *o)
                  STR(sender_url(o)->text));
     o->logged = false;
     o->failures = 0;
+    o->attempts = 0;
     o->last_error[0] = '\0';
 }
 
