@@ -23,7 +23,8 @@ struct contacts_job {
 void peers_append_contact(const struct pb_member *m, struct buf *lines)
 {
     AUTO(mem_free_at) char *urls = address_join(m->peer_urls, m->peer_urls_n);
-    if (!outbound_in_list(slice_str(urls)))
+    bool is_new = m->is_learner && m->client_urls_n == 0; /* its address may be a stranger's */
+    if (!is_new && !outbound_in_list(slice_str(urls)))
         buf_printf(lines, "%016" PRIx64 " %s\n", m->id, urls);
 }
 

@@ -126,7 +126,7 @@ struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st
  * is then PEERS_CALL_BACK_BYTE, and peers_accept_call_back returns its lowest protocol layer. */
 bool peers_expect_call_backs(const struct peers *p);
 struct layer *peers_accept_call_back(struct peers *p, struct io_conn *c);
-/* Append a member to the lines of peers_options.first_contacts, unless it is outbound. */
+/* Append a member to the lines of peers_options.first_contacts, unless it is outbound or new. */
 void peers_append_contact(const struct pb_member *m, struct buf *lines);
 
 void peers_metrics(const struct peers *p, struct buf *out);

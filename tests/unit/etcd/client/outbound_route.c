@@ -15,7 +15,7 @@ struct member {
     struct tls *tls;
     struct io_listener *listener;
     char url[32];
-    char reply[64]; /* "" means none */
+    char reply[64];       /* "" means none */
     uint64_t accepted_ns; /* the last connection */
     unsigned asked;
     unsigned open;
