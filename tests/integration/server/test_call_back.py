@@ -64,7 +64,7 @@ def repair(scratch):
     cluster = Grown(scratch)
     leaf = join_voter(cluster, cluster.first)
     join_voter(cluster, cluster.first)
-    same(Path(leaf.data, "moat/peer-contacts").read_text(),
+    same(Path(leaf.data, "moat/peer-contacts").read_text("ascii"),
          f"{cluster.member_id(cluster.first):016x} {cluster.first.peer_url}\n")
     leaf.stop()
     os.remove(leaf.data + "/moat/db")
@@ -92,6 +92,8 @@ def tickets(scratch):
 @test("an outbound member is refused while a member runs the last release, and accepted after its upgrade")
 def older_release(scratch):
     class Member(Installed):
+        """Runs this release, unless it is given another program."""
+
         program = MOAT
 
     cluster = Cluster(scratch, 3, kind=Member)
@@ -116,7 +118,7 @@ def older_release(scratch):
 def refused_settings(scratch):
     name = "http://far.moat.invalid:2380"
     members = Path(scratch.sub("members"))
-    members.write_text(f"near=http://127.0.0.1:1\nfar={name}\n")
+    members.write_text(f"near=http://127.0.0.1:1\nfar={name}\n", "ascii")
     own = ("--name", "far", "--initial-advertise-peer-urls")
     for flags, cause in [((*own, f"{name},http://127.0.0.1:1"), "must be the only URL"),
                          ((*own, name, "--discovery", "http://127.0.0.1:1/x"), "discovery cannot reach"),
