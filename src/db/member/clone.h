@@ -60,7 +60,8 @@ enum clone_verdict clone_check(struct member *m, const struct clone_hello *hello
 
 /* ---- The outbound member ---- */
 
-/* Call after member_open, before any connection exists. */
+/* Call after member_open, before any connection exists. A process that has finished its start does
+ * not call this again when it reopens the member: it would fall behind after each snapshot. */
 void clone_begin(struct member *m);
 bool clone_is_starting(const struct member *m);
 /* Report member `peer`'s verdict on this member's hello. Returns true for the first verdict of a

@@ -128,6 +128,7 @@ struct site {
     } admission;
     unsigned lan; /* of an outbound member; 0 for a reachable one */
     bool is_copy; /* another site has the same member ID; a copy also counts as `lost` */
+    bool has_started; /* this process has finished its start (clone.h) before it reopened */
     uint64_t opened_ns;
     uint64_t verdict_ns; /* the first answer to a hello since then, or 0 */
     uint64_t told_ns;    /* when it was last told that it is a copy */

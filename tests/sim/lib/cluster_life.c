@@ -161,6 +161,7 @@ void site_start(struct site *s)
     if (!p->running) {
         if (s->c->manager)
             s->c->manager->started(s);
+        s->has_started = false;
         *p = (struct sim_process){.running = true, .events = s->damage.missing ? LIFE_DAMAGED : 0};
     }
     s->start_ns = UINT64_MAX;

@@ -219,7 +219,7 @@ void cluster_run(const struct cluster_options *opt, struct cluster_result *out)
     heal(c, EVERYTHING);
     transfer_repeatedly(c);
     heal(c, EVERYTHING);
-    if (c->layout.has_outbound && c->voter_n >= 3) {
+    if (c->layout.has_outbound && c->voter_n >= 3 && !out->failed) {
         clones_run(c);
         heal(c, EVERYTHING);
     }

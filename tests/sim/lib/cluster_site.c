@@ -113,6 +113,7 @@ static void end(struct site *s)
 {
     sim_disk_die_at(s->disk, 0);
     s->up = s->expires_leases = false;
+    s->has_started = !clone_is_starting(s->node.member);
     net_down(s);
     clients_gone(s);
     node_crash(&s->node);
@@ -213,7 +214,7 @@ unsigned site_open(struct site *s)
         return explain_failure(s, rc, &err);
     if (s->process->reconciles)
         c->manager->opened(s);
-    if (s->lan != 0)
+    if (s->lan != 0 && !s->has_started)
         clone_begin(s->node.member);
     s->up = true;
     s->opened_ns = c->now_ns;
