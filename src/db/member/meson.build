@@ -42,6 +42,7 @@ lib = static_library(folder.underscorify(), files(
   'trim.c',
   'unmarked.c',
   'v2.c',
+  'vote_relay.c',
   'voters.c',
   'waiting.c',
 ), kwargs: folder_options)

@@ -5,7 +5,9 @@
 #include "db/member/clone.h"
 #include "db/member/conflict.h"
 #include "db/member/corrupt_check.h"
+#include "db/member/vote_relay.h"
 #include "db/raft/message.h"
+#include "db/raft/relay.h"
 #include "db/state/members.h"
 
 /* If the WAL is larger than this, a new member receives a snapshot. Replaying the log would write
@@ -50,6 +52,8 @@ enum rc member_receive(struct member *m, uint64_t from, struct slice message, st
         rc = receive_lineage(m, from, r.in);
     else if (is_clone_check)
         rc = clone_receive(m, from, kind, r.in);
+    else if (kind == RELAY_MESSAGE)
+        rc = vote_relay_receive(m, from, message, &why);
     else if (kind == MEMBER_MESSAGE_CONDITION)
         rc = monitor_receive(m, from, r.in);
     else if (kind == MEMBER_MESSAGE_LOAD_TEST)

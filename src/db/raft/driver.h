@@ -92,6 +92,7 @@ struct consensus {
     uint64_t next_answer_ns; /* contact.c sends no response before this time */
     struct election election;
     struct traffic traffic;
+    bool (*can_relay)(void *arg, uint64_t peer); /* see relay.h; usually NULL */
 };
 
 /* Pass one event to libraft and carry out the resulting update, in the order that rule R1

@@ -2,6 +2,8 @@
 
 #include "core/base/frames.h"
 #include "core/base/mem.h"
+#include "core/base/wr.h"
+#include "db/raft/relay.h"
 
 #include <stdlib.h>
 
@@ -91,6 +93,40 @@ static void note_sent(struct progress *l, uint64_t term, uint64_t index, uint64_
     l->sent_term = index_term;
 }
 
+static bool is_vote(const struct raft_message *m)
+{
+    return m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
+}
+
+/* Hold back vote messages until this member's term and vote are durable (rule R1 in
+ * docs/internals/architecture.md). */
+static void queue_plain(struct progress *l, const struct raft_message *m)
+{
+    const struct consensus *q = l->consensus;
+    struct buf *queue = is_vote(m) && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain;
+    size_t begun = frame_begin(queue);
+    if (m->server_id != l->id) {
+        buf_append_u8(queue, RELAY_MESSAGE);
+        buf_append_u64(queue, q->opt.member_id);
+        buf_append_u64(queue, m->server_id);
+    }
+    message_encode(m, queue);
+    frame_end(queue, begun);
+    wake(l);
+}
+
+void consensus_relay_votes(struct consensus *q, bool (*can_relay)(void *arg, uint64_t peer))
+{
+    q->can_relay = can_relay;
+}
+
+static void relay(struct consensus *q, const struct raft_message *m)
+{
+    for (size_t i = 0; i < q->peer_n; i++)
+        if (q->peers[i]->up && q->can_relay(q->opt.arg, q->peers[i]->id))
+            queue_plain(q->peers[i], m);
+}
+
 void progress_queue(struct consensus *q, const struct raft_message *m)
 {
     struct progress *l = find_progress(q, m->server_id);
@@ -98,6 +134,8 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
     if (!l || !l->up) {
         if (m->type == RAFT_APPEND_ENTRIES)
             traffic_lost(&q->traffic, m->server_id, env_now_ns(q->env));
+        if (is_vote(m) && q->can_relay)
+            relay(q, m);
         return;
     }
     if (m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0) {
@@ -129,14 +167,7 @@ void progress_queue(struct consensus *q, const struct raft_message *m)
             note_sent(l, a->term, a->prev_log_index, a->prev_log_term);
         l->sent_commit = a->leader_commit;
     }
-    bool is_vote = m->type == RAFT_REQUEST_VOTE || m->type == RAFT_REQUEST_VOTE_RESULT;
-    /* Hold back vote messages until this member's term and vote are durable (rule R1 in
-     * docs/internals/architecture.md). */
-    struct buf *queue = is_vote && !wal_hard_is_durable(q->wal) ? &l->votes : &l->plain;
-    size_t begun = frame_begin(queue);
-    message_encode(m, queue);
-    frame_end(queue, begun);
-    wake(l);
+    queue_plain(l, m);
 }
 
 void progress_send(struct consensus *q, uint64_t to, struct slice message)

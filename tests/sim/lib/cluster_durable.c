@@ -10,8 +10,10 @@
  *
  * These checks trust the WAL's report of what is durable. Power failures test that report. */
 #include "core/base/compare.h"
+#include "core/base/rd.h"
 #include "db/raft/driver.h"
 #include "db/raft/message.h"
+#include "db/raft/relay.h"
 #include "sim/lib/cluster_inner.h"
 #include "wire/raft_request.h"
 
@@ -160,6 +162,9 @@ static void check_acknowledgement(struct site *s, const struct raft_append_entri
 void durable_sent(struct site *s, struct slice message)
 {
     struct raft_message m;
+    struct rd r = {.in = message};
+    if (rd_u8(&r) == RELAY_MESSAGE && rd_u64(&r) == s->links.id)
+        message = slice_skip(r.in, sizeof(uint64_t));
     unsigned kind = message.n > 0 ? message.p[0] : 0;
     if (kind < MESSAGE_APPENDED || kind > MESSAGE_VOTED || message_decode(message, &m) != RC_OK)
         return;

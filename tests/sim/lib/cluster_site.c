@@ -1,5 +1,6 @@
 #include "core/base/mem.h"
 #include "db/member/clone.h"
+#include "db/member/vote_relay.h"
 #include "db/mvcc/map_storage.h"
 #include "sim/lib/cluster_inner.h"
 
@@ -214,6 +215,8 @@ unsigned site_open(struct site *s)
         return explain_failure(s, rc, &err);
     if (s->process->reconciles)
         c->manager->opened(s);
+    if (s->lan != 0)
+        vote_relay_begin(s->node.member);
     if (s->lan != 0 && !s->has_started)
         clone_begin(s->node.member);
     s->up = true;
