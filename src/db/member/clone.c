@@ -110,19 +110,23 @@ void clone_review(struct member *m)
     struct conflict *c = m->conflict;
     struct clone_state *s = &c->clone;
     uint64_t until_ns = 0;
+    bool is_accepted = false;
     if (!s->starting || s->wait_n == 0 || has_lost_data(c))
         return;
     for (const struct clone_wait *w = s->waits; w < s->waits + s->wait_n; w++) {
         const struct contact *p = find_contact(c, w->id);
+        is_accepted = is_accepted || w->stage == CLONE_AWAITS_REPORT;
         if (w->stage != CLONE_AWAITS_REPORT || !p || !p->reported)
             until_ns = max_u64(until_ns, w->until_ns);
     }
     if (until_ns > env_now_ns(m->env)) {
         env_after(m->env, &s->review, until_ns - env_now_ns(m->env));
-        return;
+    } else if (is_accepted) {
+        s->starting = false;
+        conflict_report(c);
+    } else { /* contact was lost before any decision, so the next verdict counts as the first */
+        s->wait_n = 0;
     }
-    s->starting = false;
-    conflict_report(c);
 }
 
 static void on_review(struct timer *t)

@@ -7,7 +7,6 @@
 #include "db/member/corrupt_check.h"
 #include "db/member/vote_relay.h"
 #include "db/raft/message.h"
-#include "db/raft/relay.h"
 #include "db/state/members.h"
 
 /* If the WAL is larger than this, a new member receives a snapshot. Replaying the log would write

@@ -4,7 +4,6 @@
 #include "db/member/conflict.h"
 #include "db/member/inner.h"
 #include "db/raft/message.h"
-#include "db/raft/relay.h"
 
 static bool can_relay(void *member, uint64_t peer)
 {

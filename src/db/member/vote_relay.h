@@ -9,6 +9,7 @@
 #define MOAT_DB_MEMBER_VOTE_RELAY_H
 
 #include "db/member/member.h"
+#include "db/raft/relay.h"
 
 /* An outbound member calls this after each member_open. */
 void vote_relay_begin(struct member *m);

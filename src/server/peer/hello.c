@@ -38,6 +38,8 @@ void peer_hello_encode(const struct peer_hello *h, struct buf *out)
     buf_append_u8(out, (uint8_t)h->founding_level);
     if (h->instance)
         buf_append_u64(out, h->instance);
+    if (h->instance && h->starting)
+        buf_append_u8(out, 1);
     frame_end(out, begun);
 }
 
@@ -53,6 +55,7 @@ enum rc peer_hello_decode(struct slice in, struct peer_hello *out)
     out->for_state = rd_u8(&r) != 0;
     take_levels(&r, &out->level, &out->founding_level);
     out->instance = r.in.n >= sizeof(out->instance) ? rd_u64(&r) : 0;
+    out->starting = out->instance && r.in.n > 0 && (rd_u8(&r) & 1);
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 
@@ -75,7 +78,7 @@ enum rc peer_answer_decode(struct slice in, struct peer_answer *out)
 {
     struct rd r = {.in = in};
     unsigned refusal = rd_u8(&r);
-    out->refusal = refusal > PEER_REMOVED ? PEER_REFUSED : (enum peer_refusal)refusal;
+    out->refusal = refusal > PEER_COPY ? PEER_REFUSED : (enum peer_refusal)refusal;
     out->version = rd_u8(&r);
     out->why = take_text(&r);
     take_levels(&r, &out->level, &out->founding_level);

@@ -34,13 +34,18 @@ struct peer_hello {
     /* The highest cluster feature level that the sender supported when it bootstrapped the cluster
      * (state_founding_level). */
     unsigned founding_level;
-    uint64_t instance; /* as in struct peers_options; 0 unless the sender dials through SSH */
+    /* As in struct peers_options; 0 unless the sender is outbound or dials through SSH. */
+    uint64_t instance;
+    bool starting; /* see clone_is_starting; sent only with an instance */
 };
 
 enum peer_refusal {
     PEER_ACCEPTED,
     PEER_REFUSED,
     PEER_REMOVED, /* the sender was removed from the cluster */
+    /* Only for an outbound member (db/member/clone.h): */
+    PEER_POSTPONED, /* another answer follows */
+    PEER_COPY       /* another server is connected as the sender's member */
 };
 
 struct peer_answer {

@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'identity.c',
   'lan.c',
   'names.c',
+  'newcomer.c',
   'peers.c',
   'pins.c',
   'probe.c',

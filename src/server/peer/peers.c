@@ -6,7 +6,9 @@
 #include "core/text/url.h"
 #include "core/text/url_split.h"
 #include "db/member/address.h"
+#include "db/member/clone.h"
 #include "db/member/level.h"
+#include "db/member/vote_relay.h"
 #include "db/state/members.h"
 #include "net/io/address.h"
 #include "net/io/tunneled.h"
@@ -36,8 +38,12 @@ struct peers *peers_new(const struct peers_options *opt)
     p->call_back = call_back_install(p);
     p->is_outbound = is_outbound(p);
     sources_load(p);
-    if (p->is_outbound)
-        contacts_load(p);
+    if (!p->is_outbound)
+        return p;
+    contacts_load(p);
+    vote_relay_begin(opt->member);
+    if (!opt->has_started)
+        clone_begin(opt->member);
     return p;
 }
 
@@ -150,6 +156,7 @@ void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, stru
                                            .to = to,
                                            .urls = slice_str(urls),
                                            .instance = hides_source ? opt->instance : 0,
+                                           .starting = clone_is_starting(opt->member),
                                            .for_state = for_state,
                                            .level = own.level,
                                            .founding_level = own.founding},

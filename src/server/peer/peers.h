@@ -49,6 +49,7 @@ struct peers_options {
     /* A random number of this process, or 0. SSH hides source addresses, so the other members use
      * it to tell this server from one on a copy of its machine. */
     uint64_t instance;
+    bool has_started; /* this process reopens its member, and does not call clone_begin again */
 
     /* ---- Outbound members (core/text/outbound.h) ---- */
 

@@ -2,9 +2,12 @@
 
 #include "core/base/mem.h"
 #include "core/text/outbound.h"
+#include "db/member/clone.h"
 #include "db/member/conflict.h"
 #include "db/member/level.h"
+#include "db/member/vote_relay.h"
 #include "server/peer/call_back.h"
+#include "server/peer/newcomer.h"
 #include "server/peer/receiver_inner.h"
 
 #include <inttypes.h>
@@ -122,7 +125,7 @@ static enum peer_refusal check_hello(struct receiver *i, const struct peer_hello
         return PEER_REMOVED;
     return why->rc == RC_OK && admit(p, &i->claim, h->urls, why) == RC_OK &&
                    member_check_support(opt->member, h->from, h->level, why) == RC_OK
-               ? PEER_ACCEPTED
+               ? newcomer_check(i, h, why)
                : PEER_REFUSED;
 }
 
@@ -183,6 +186,16 @@ static void postpone(struct receiver *i, struct slice message)
     i->postponed = true;
 }
 
+/* The interim answers keep the outbound member waiting, beyond its timeout for a handshake. */
+static void postpone_newcomer(struct receiver *i, struct slice message, const struct peer_answer *a)
+{
+    postpone(i, message);
+    env_after(i->peers->env, &i->deadline, CLONE_CHECK_MS * (uint64_t)NS_PER_MS);
+    if (i->out.n == 0)
+        peer_answer_encode(a, &i->out);
+    i->layer.below->wake(i->layer.below);
+}
+
 static enum rc take_hello(struct receiver *i, struct slice message, bool may_wait)
 {
     struct peers *p = i->peers;
@@ -194,6 +207,10 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     struct peer_answer a = {.refusal = check_hello(i, &h, &why), .version = peer_version(&h)};
     if (why.rc == RC_AGAIN && may_wait) {
         postpone(i, message);
+        return RC_OK;
+    }
+    if (a.refusal == PEER_POSTPONED) {
+        postpone_newcomer(i, message, &a);
         return RC_OK;
     }
     const struct member_support own = member_support(p->opt.member, p->opt.self);
@@ -229,7 +246,8 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     }
     timer_stop(p->env->timers, &i->deadline);
     i->from = h.from;
-    i->replied_ns = env_now_ns(p->env);
+    i->instance = h.instance;
+    i->replied_ns = i->heard_ns = env_now_ns(p->env);
     i->for_state = h.for_state;
     replace(i);
     if (i->for_state)
@@ -265,7 +283,9 @@ static enum rc answer_ping(struct receiver *i, struct slice message)
 static bool is_for_members(struct slice message)
 {
     enum { READ = 10, FORWARD = 64, ASK = 66, HASH = 68, HASHED = 69, RENEW = 72, LOAD_TEST = 75 };
-    static const uint8_t kinds[] = {READ, FORWARD, ASK, HASH, HASHED, TRANSFER_ASK, TRANSFER_KEEP};
+    static const uint8_t kinds[] = {READ,          FORWARD,      ASK,
+                                    HASH,          HASHED,       CLONE_MESSAGE_CHALLENGE,
+                                    RELAY_MESSAGE, TRANSFER_ASK, TRANSFER_KEEP};
     return message.n > 0 && (memchr(kinds, message.p[0], sizeof(kinds)) ||
                              (message.p[0] >= RENEW && message.p[0] <= LOAD_TEST));
 }
@@ -384,6 +404,7 @@ static enum rc receiver_feed(struct layer *l, struct slice in)
     struct receiver *i = receiver_of(l);
     struct slice message;
     size_t bytes = in.n;
+    i->heard_ns = env_now_ns(i->peers->env);
     if (i->from != 0)
         peer_stats_of(&i->peers->peer_stats_table, i->from)->received += in.n;
     enum rc rc = RC_OK;

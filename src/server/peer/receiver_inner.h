@@ -23,8 +23,14 @@ struct receiver {
     bool over;             /* the connection was refused or replaced; further input is ignored */
     struct timer deadline; /* timeout for receiving and checking the hello */
     uint64_t replied_ns;   /* when this end last sent a message */
+    uint64_t heard_ns;     /* when bytes last arrived */
+    uint64_t instance;     /* from the accepted hello */
+    uint64_t arrived_ns;   /* when newcomer_check first saw the hello, or 0 */
     struct frames in;
     struct buf out;
 };
+
+/* Return the member's accepted connection for messages, or NULL. */
+struct receiver *receivers_find(const struct peers *p, uint64_t id);
 
 #endif

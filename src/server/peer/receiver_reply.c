@@ -10,7 +10,7 @@ void receiver_reply(struct receiver *i, struct slice message)
     i->layer.below->wake(i->layer.below);
 }
 
-static struct receiver *find_receiver(const struct peers *p, uint64_t id)
+struct receiver *receivers_find(const struct peers *p, uint64_t id)
 {
     list_each (item, &p->receivers) {
         struct receiver *i = CONTAINER_OF(item, struct receiver, link);
@@ -22,19 +22,19 @@ static struct receiver *find_receiver(const struct peers *p, uint64_t id)
 
 bool receivers_include(const struct peers *p, uint64_t id)
 {
-    return find_receiver(p, id);
+    return receivers_find(p, id);
 }
 
 bool receivers_include_dialed(const struct peers *p, uint64_t id)
 {
-    const struct receiver *i = find_receiver(p, id);
+    const struct receiver *i = receivers_find(p, id);
     return i && !i->called_back;
 }
 
 /* Use at most half of the reply buffer, so that there is always room to answer pings. */
 bool receivers_reply(struct peers *p, uint64_t to, struct slice message)
 {
-    struct receiver *i = find_receiver(p, to);
+    struct receiver *i = receivers_find(p, to);
     if (!i || message.n > PEER_HELLO_BYTES_MAX || i->out.n > RECEIVER_UNREAD_MAX / 2)
         return false;
     receiver_reply(i, message);
@@ -43,6 +43,6 @@ bool receivers_reply(struct peers *p, uint64_t to, struct slice message)
 
 bool peers_send_back(struct peers *p, uint64_t to, struct slice message)
 {
-    const struct receiver *i = find_receiver(p, to);
+    const struct receiver *i = receivers_find(p, to);
     return i && i->has_message && receivers_reply(p, to, message);
 }

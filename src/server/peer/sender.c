@@ -42,6 +42,7 @@
 #include "server/peer/sender.h"
 
 #include "core/base/mem.h"
+#include "db/member/clone.h"
 #include "net/tls/layer.h"
 #include "server/peer/receiver.h"
 #include "server/peer/sender_inner.h"
@@ -171,7 +172,8 @@ static enum rc take_reverse_message(struct sender *o, struct slice message)
     unsigned kind = message.n > 0 ? message.p[0] : PEER_PING;
     if (kind == TICKET_REQUEST)
         return sender_call_back(o, message);
-    if (kind != ANSWER && (kind != RENEW || identity_is_stranger(p, o->id)))
+    bool is_request = kind == RENEW || kind == CLONE_MESSAGE_CHALLENGE;
+    if (kind != ANSWER && (!is_request || identity_is_stranger(p, o->id)))
         return RC_OK;
     enum rc rc = member_receive(p->opt.member, o->id, message, &err);
     if (rc != RC_OK)
@@ -186,7 +188,7 @@ static enum rc take_message(struct sender *o, struct slice message)
         enum rc rc = sender_take_answer(o, message);
         if (rc == RC_OK)
             become_active(o);
-        return rc;
+        return rc == RC_AGAIN ? RC_OK : rc;
     }
     if (sender_liveness_receive(o, message))
         return RC_OK;

@@ -4,6 +4,7 @@
 
 #include "db/member/conflict.h"
 #include "db/member/level.h"
+#include "server/peer/newcomer.h"
 
 #include <stdio.h>
 
@@ -53,6 +54,12 @@ enum rc sender_take_answer(struct sender *o, struct slice message)
     char why[ERR_TEXT_MAX];
     if (peer_answer_decode(message, &a) != RC_OK)
         return RC_MALFORMED;
+    if (!o->snapshot_send)
+        newcomer_note_answer(o->peers, o->id, a.refusal);
+    if (a.refusal == PEER_POSTPONED) {
+        sender_start_timer(o, SENDER_DIAL_MS);
+        return RC_AGAIN;
+    }
     o->instance = a.instance;
     if (a.refusal == PEER_ACCEPTED)
         return take_welcome(o, &a);

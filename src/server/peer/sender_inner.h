@@ -91,7 +91,8 @@ void sender_log_address(struct sender *o, const struct conf_url *url, struct sli
 void sender_check_identity(struct sender *o);
 /* Repeat the identity check after the member list or the pinned keys have changed. */
 void sender_review_identity(struct sender *o);
-/* Handle the answer to the hello. Returns RC_OK if both members accept the connection. */
+/* Handle the answer to the hello. Returns RC_OK if both members accept the connection, and RC_AGAIN
+ * if another answer follows. */
 MUST_USE enum rc sender_take_answer(struct sender *o, struct slice message);
 
 /* ---- sender_liveness.c ---- */

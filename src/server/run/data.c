@@ -4,6 +4,7 @@
 #include "core/os/process.h"
 #include "core/os/random.h"
 #include "db/lmdb/store.h"
+#include "db/member/clone.h"
 #include "db/member/delegate.h"
 #include "db/member/serving.h"
 #include "db/mvcc/map_storage.h"
@@ -434,6 +435,8 @@ void server_disconnect(struct server *s)
     reconciling_disconnect(&s->reconciling);
     standalone_end(&s->first_start.standalone);
     switching_disconnect(&s->switching);
+    if (s->peer_transport.peers)
+        s->peer_transport.has_started = !clone_is_starting(s->peer_transport.member);
     peers_free(s->peer_transport.peers);
     s->peer_transport.peers = NULL; /* the member's callbacks may still try to send */
     io_loop_close_conns(s->loop);   /* cancels the waiting Lock calls, which delete their keys */

@@ -223,6 +223,7 @@ void peer_transport_open(struct peer_transport *o)
                                                  .serve_call_back = serve_call_back,
                                                  .on_outbound_members = on_outbound_members,
                                                  .instance = choose_instance(o),
+                                                 .has_started = o->has_started,
                                                  .spool = o->dir->spool,
                                                  .rate = o->conf->snapshot_send_rate,
                                                  .storage = o->storage,

@@ -22,9 +22,10 @@ struct peer_transport {
     struct buf first_contacts; /* see struct peers_options; the server frees it when it stops */
     struct storage *storage;
     struct member *member;
-    bool repairs;    /* see struct peers_options */
-    bool has_route;  /* the loop dials through the published SSH route */
-    struct tls *tls; /* TLS settings for connections to other members; NULL means no TLS */
+    bool repairs;     /* see struct peers_options */
+    bool has_route;   /* the loop dials through the published SSH route */
+    bool has_started; /* see struct peers_options */
+    struct tls *tls;  /* TLS settings for connections to other members; NULL means no TLS */
     struct peers *peers;
     void *arg;
     /* Return the protocol layer that serves an HTTP client on a peer URL. */

@@ -4,43 +4,16 @@ All members run on loopback here. Nothing resolves their names, so only a call-b
 """
 
 import os
-import re
 import socket
 from pathlib import Path
 
+from call_backs import all_write, join_voter
 from catchup import Grown
 from cluster import LEAD_S_MAX, Cluster
 from harness import MOAT, check, has, same, test, wait_for
 from previous_release import LAST_RELEASE, Installed, install, require
 
 PREFACE = b"\xcbMOAT"
-
-
-def name_url(member):
-    return member.peer_url.replace("127.0.0.1", f"{member.name}.moat.invalid")
-
-
-def join_outbound(cluster, centre):
-    """Add an outbound learner, and wait until it has caught up."""
-    member = cluster.make()
-    said = cluster.ctl(centre)("member", "add", member.name, "--learner", "--peer-urls", name_url(member))
-    member.environment = dict(re.findall(r'^(ETCD_\w+)="(.*)"$', said, re.M))
-    cluster.start_member(member)
-    return member
-
-
-def join_voter(cluster, centre):
-    member = join_outbound(cluster, centre)
-    words = ("member", "promote", f"{cluster.member_id(member):x}")
-    wait_for(lambda: cluster.ctl(centre).run(*words)[0] == 0, LEAD_S_MAX, "the promotion")
-    return member
-
-
-def all_write(cluster, text):
-    for member in cluster.alive():
-        wait_for(lambda m=member: cluster.ctl(m).run("put", m.name, text)[0] == 0, LEAD_S_MAX,
-                 f"a write through {member.name}")
-    cluster.same_data()
 
 
 @test("outbound members get a snapshot, vote, and return after a restart of each member")

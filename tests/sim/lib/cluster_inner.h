@@ -126,8 +126,8 @@ struct site {
         uint64_t
             latest_start; /* last entry applied by any member before this member's latest start */
     } admission;
-    unsigned lan; /* of an outbound member; 0 for a reachable one */
-    bool is_copy; /* another site has the same member ID; a copy also counts as `lost` */
+    unsigned lan;     /* of an outbound member; 0 for a reachable one */
+    bool is_copy;     /* another site has the same member ID; a copy also counts as `lost` */
     bool has_started; /* this process has finished its start (clone.h) before it reopened */
     uint64_t opened_ns;
     uint64_t verdict_ns; /* the first answer to a hello since then, or 0 */

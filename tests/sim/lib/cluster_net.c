@@ -454,8 +454,6 @@ static void hurry(struct site *from, const struct site *to)
 static void tell_verdict(struct site *from, struct site *to, enum clone_verdict verdict)
 {
     struct cluster *c = from->c;
-    if (from->verdict_ns == 0)
-        from->verdict_ns = c->now_ns;
     if (verdict == CLONE_IS_COPY) {
         cluster_say(c, "member %zu tells member %zu that it is a copy", to->at, from->at);
         if (!from->is_copy)
@@ -463,10 +461,12 @@ static void tell_verdict(struct site *from, struct site *to, enum clone_verdict 
         from->told_ns = c->now_ns;
         from->told_by = to;
     }
-    if (clone_note_verdict(from->node.member, to->links.id, verdict))
-        for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
-            if (o != to)
-                hurry(from, o);
+    if (!clone_note_verdict(from->node.member, to->links.id, verdict))
+        return;
+    from->verdict_ns = c->now_ns;
+    for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
+        if (o != to)
+            hurry(from, o);
 }
 
 /* Check the hello of an outbound member, as server/peer does. Returns true if it is accepted. */
