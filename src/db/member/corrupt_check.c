@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/base/rd.h"
 #include "core/base/wr.h"
+#include "db/member/reach.h"
 #include "db/mvcc/hash.h"
 #include "db/state/alarm.h"
 #include "db/state/members.h"
@@ -220,8 +221,8 @@ static bool needs_answer(const struct corrupt_check *c, uint64_t id)
     return i == c->n || (c->at_compaction && !are_comparable(&c->answers[0], &c->answers[i]));
 }
 
-/* Send the hash request to each member whose answer is missing. Returns true if any request was
- * sent. */
+/* Send the hash request to each member whose answer is missing and can arrive. Returns true if any
+ * request was sent. */
 static bool request_missing_hashes(struct corrupt_check *c)
 {
     struct member *m = c->member;
@@ -234,7 +235,7 @@ static bool request_missing_hashes(struct corrupt_check *c)
     buf_append_u64(&message, (uint64_t)c->ours.value.revision);
     buf_append_u64(&message, c->v2_index);
     for (size_t i = 0; i < c->members; i++)
-        if (needs_answer(c, all[i].id)) {
+        if (needs_answer(c, all[i].id) && !member_lacks_link(m, all[i].id)) {
             consensus_send(m->consensus, all[i].id, buf_slice(&message));
             any = true;
         }

@@ -123,6 +123,7 @@ static struct placement_voter describe_voter(const struct member *m, uint64_t id
                                     .older = monitor_is_older(m, id),
                                     .unreported = l && l->heard_ticks > 0 && !l->reported,
                                     .connected = consensus_is_connected(m->consensus, id),
+                                    .recent = l && l->up_ms < MONITOR_SETTLE_MS,
                                     .lags = monitor_lags(m, id),
                                     .removed = members_was_removed(state_members(m->state), id)};
 }
@@ -137,6 +138,10 @@ static struct leader_choice choose(struct member *m, bool leaving)
                                   .leaving = leaving,
                                   .pinned = member_last_move(m).reason == MOVE_OPERATOR ||
                                             m->monitor.handover.pinned_term == consensus_term(q)};
+    view.elected = member_last_move(m).reason == MOVE_NONE;
+    for (size_t i = 0; i < m->monitor.link_n; i++)
+        if (monitor_is_missing(m->monitor.links[i]))
+            view.missing[view.missing_n++] = m->monitor.links[i]->own.peer;
     member_condition(m, m->id.member, &own);
     own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
     /* Count the mean scheduling delay twice, because a write needs the leader's CPU twice: to be

@@ -93,6 +93,15 @@ static void answer_progress(struct member *m, struct leader_rpc *a)
     finish_rpc(a, there ? RC_OK : RC_NOT_FOUND, last > 0 ? (int64_t)(has * 1000 / last) : 0);
 }
 
+static void answer_linked_level(struct member *m, struct leader_rpc *a)
+{
+    uint64_t id = (uint64_t)a->id;
+    const struct monitor_link *l = monitor_link_to(m, id);
+    /* A connection stays open for seconds after its packets have stopped arriving. */
+    bool silent = l && l->has_worked && l->heard_ticks == 0;
+    finish_rpc(a, RC_OK, member_reaches(m, id) && !silent ? member_support(m, id).level : 0);
+}
+
 static bool asks_for_forwards(const struct leader_rpc *a)
 {
     return a->question == MEMBER_PROGRESS && a->id == MEMBER_FORWARDS_DONE;
@@ -122,6 +131,9 @@ static void answer_here(struct member *m, struct leader_rpc *a)
             finish_rpc(a, RC_OK, (int64_t)state_applied(m->state));
         else
             answer_progress(m, a);
+        return;
+    case MEMBER_LINKED_LEVEL:
+        answer_linked_level(m, a);
         return;
     }
 }
@@ -198,6 +210,8 @@ static void send_if_due(struct member *m, struct leader_rpc *a)
         answer_here(m, a);
     else if (a->caller)
         forward_renewal(m, a);
+    else if (a->question == MEMBER_LINKED_LEVEL && !member_speaks_protocol_4(m, leader))
+        finish_rpc(a, RC_VERSION, 0);
     else if (m->delegate)
         m->delegate->ask_leader(m->delegate, a);
     else
@@ -397,7 +411,7 @@ enum rc leader_rpc_receive(struct member *m, uint64_t from, unsigned kind, struc
     unsigned question = rd_u8(&r);
     uint64_t number = rd_u64(&r);
     int64_t id = (int64_t)rd_u64(&r);
-    if (kind != MEMBER_MESSAGE_ASK || rd_done(&r) != RC_OK || question > MEMBER_PROGRESS)
+    if (kind != MEMBER_MESSAGE_ASK || rd_done(&r) != RC_OK || question > MEMBER_LINKED_LEVEL)
         return RC_MALFORMED;
     struct remote_rpc *f = mem_zalloc(sizeof(*f));
     *f = (struct remote_rpc){.leading = {.done = remote_leads}, .from = from, .number = number};

@@ -2,6 +2,7 @@
 
 #include "core/base/must.h"
 #include "db/member/inner.h"
+#include "db/member/reach.h"
 #include "db/state/entry.h"
 
 #include <inttypes.h>
@@ -44,6 +45,9 @@ enum rc member_check_support(const struct member *m, uint64_t id, unsigned level
 
 static enum rc check_member(const struct member *m, uint64_t id, unsigned level, struct err *err)
 {
+    /* A follower leaves the members that it has no link to for the leader to check. */
+    if (!consensus_is_leader(m->consensus) && !member_reaches(m, id) && member_is_running(m, id))
+        return RC_OK;
     unsigned supported = member_support(m, id).level;
     if (id != m->id.member && !consensus_is_connected(m->consensus, id))
         return err_set(err, RC_AGAIN,

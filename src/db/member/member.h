@@ -267,7 +267,10 @@ void member_read_cancel(struct member_read *r);
 enum leader_rpc_kind {
     MEMBER_RENEW,     /* renew a lease; the result is its TTL */
     MEMBER_TIME_LEFT, /* get a lease's remaining time, in nanoseconds */
-    MEMBER_PROGRESS   /* Get how much of the leader's log a member has, in thousandths. */
+    MEMBER_PROGRESS,  /* Get how much of the leader's log a member has, in thousandths. */
+    /* Get the highest feature level that a member supports, or 0 if the leader has no working link
+     * to that member. A leader of an earlier release cannot answer; the result is RC_VERSION. */
+    MEMBER_LINKED_LEVEL
 };
 
 /* A pending request to the leader. The caller embeds this struct and sets done. */

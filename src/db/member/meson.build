@@ -30,6 +30,7 @@ lib = static_library(folder.underscorify(), files(
   'placement.c',
   'propose.c',
   'publish.c',
+  'reach.c',
   'read.c',
   'repair.c',
   'round_trip.c',

@@ -59,10 +59,10 @@ void monitor_report(struct member *m)
 
 enum rc monitor_receive(struct member *m, uint64_t from, struct slice body)
 {
-    struct monitor_link *l = monitor_link_to(m, from);
     struct condition_report report;
     if (condition_decode(body, &report) != RC_OK)
         return RC_MALFORMED;
+    struct monitor_link *l = monitor_link_for_report(m, from);
     if (!l) /* the sender is not yet known as a member */
         return RC_OK;
     l->report = report.condition;

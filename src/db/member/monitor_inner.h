@@ -15,6 +15,8 @@
 /* A link counts as down after one election timeout without messages, or after this time if that is
  * longer. */
 #define MONITOR_SILENT_MS 1000u
+/* After a member has started, its links can take this long to appear in the reports. */
+#define MONITOR_SETTLE_MS 2000u
 /* a link is loaded if the peer sends this much in one tick */
 #define MONITOR_LOAD_BYTES   (5u << 10)
 #define MONITOR_SLOW_SYNC_MS 100u
@@ -32,6 +34,9 @@ struct monitor_link {
     bool warned;           /* peer.link_down was the last event that was logged */
     bool has_caught_up;    /* the peer has caught up with this leader since the link came up */
     uint64_t heard_ticks;  /* the link is down when this many more ticks pass in silence */
+    bool has_worked;       /* the link has been up since this process started */
+    uint32_t up_ms;        /* for how long the link has been up */
+    uint32_t missing_ms;   /* for how long it has been down while others reached the peer */
     size_t received_bytes; /* bytes received since the peer's last report */
     size_t sent_bytes;     /* bytes sent since the last review_link */
     uint64_t flooded_ns;   /* the traffic from the peer counts as heavy until this time */
@@ -98,6 +103,12 @@ uint64_t monitor_disk_committing_ns(const struct member *m);
 
 /* ---- monitor_links.c ---- */
 struct monitor_link *monitor_link_to(const struct member *m, uint64_t id); /* may return NULL */
+/* Return the link to a member that has sent a report, or NULL if the report must be ignored. */
+struct monitor_link *monitor_link_for_report(struct member *m, uint64_t from);
+/* Return true if the link has been down for so long that it is unlikely to come up soon. */
+bool monitor_is_missing(const struct monitor_link *l);
+/* Return true if a connected member reports a working link to member `id`. */
+bool monitor_others_reach(const struct member *m, uint64_t id);
 /* Return a peer's last report, or NULL if the peer is silent. */
 const struct condition *monitor_report_of(const struct member *m, uint64_t id);
 /* Return true if the peer runs a release that sends no condition reports. */

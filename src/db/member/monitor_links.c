@@ -65,31 +65,96 @@ void monitor_count_traffic(struct member *m, uint64_t from, size_t bytes, bool c
     l->received_bytes += complete ? bytes : 0;
 }
 
-/* ---- Each tick ---- */
+/* ---- The set of links ---- */
+
+/* Return the link to a member, and create it if necessary. Returns NULL if the table is full. */
+static struct monitor_link *ensure_link(struct member *m, uint64_t id)
+{
+    struct monitor *o = &m->monitor;
+    struct monitor_link *l = monitor_link_to(m, id);
+    if (l || o->link_n == ARRAY_LEN(o->links))
+        return l;
+    l = mem_zalloc(sizeof(*l));
+    l->own = (struct condition_link){.peer = id, .state = LINK_DOWN};
+    size_t at = o->link_n++;
+    for (; at > 0 && o->links[at - 1]->own.peer > id; at--)
+        o->links[at] = o->links[at - 1];
+    o->links[at] = l;
+    return l;
+}
+
+/* Return true if this member is new, and has not yet received the member list that includes it. */
+static bool is_joining(const struct member *m)
+{
+    const struct members *ms = state_members(m->state);
+    return !m->opt.repairs && !members_find(ms, m->id.member) &&
+           !members_was_removed(ms, m->id.member);
+}
+
+/* A new member gets the member list from the leader. If it has no link to the leader, leadership
+ * must first move to a voter that reaches it. So it exchanges reports with any member that sends
+ * them. */
+struct monitor_link *monitor_link_for_report(struct member *m, uint64_t from)
+{
+    return is_joining(m) ? ensure_link(m, from) : monitor_link_to(m, from);
+}
 
 static void follow_members(struct member *m)
 {
     const struct members *ms = state_members(m->state);
     struct monitor *o = &m->monitor;
-    struct monitor_link *next[MEMBERS_MAX];
-    size_t n = 0;
-    for (size_t i = 0; i < ms->n; i++) {
-        uint64_t id = ms->v[i]->m.id;
-        if (id == m->id.member)
-            continue;
-        struct monitor_link *l = monitor_link_to(m, id);
-        if (!l) {
-            l = mem_zalloc(sizeof(*l));
-            l->own = (struct condition_link){.peer = id, .state = LINK_DOWN};
-        }
-        next[n++] = l;
+    size_t kept = 0;
+    for (size_t i = 0; i < o->link_n; i++) {
+        struct monitor_link *l = o->links[i];
+        if (members_find(ms, l->own.peer) || (is_joining(m) && l->heard_ticks > 0))
+            o->links[kept++] = l;
+        else
+            free(l);
     }
-    for (size_t i = 0; i < o->link_n; i++)
-        if (!members_find(ms, o->links[i]->own.peer))
-            free(o->links[i]);
-    for (o->link_n = 0; o->link_n < n; o->link_n++)
-        o->links[o->link_n] = next[o->link_n];
+    o->link_n = kept;
+    for (size_t i = 0; i < ms->n; i++)
+        if (ms->v[i]->m.id != m->id.member)
+            (void)ensure_link(m, ms->v[i]->m.id);
 }
+
+/* ---- Missing links ---- */
+
+bool monitor_others_reach(const struct member *m, uint64_t id)
+{
+    for (size_t i = 0; i < m->monitor.link_n; i++) {
+        uint64_t other = m->monitor.links[i]->own.peer;
+        const struct condition *report = monitor_report_of(m, other);
+        const struct condition_link *l = report ? condition_link_to(report, id) : NULL;
+        if (l && l->state == LINK_UP && member_reaches(m, other))
+            return true;
+    }
+    return false;
+}
+
+bool monitor_is_missing(const struct monitor_link *l)
+{
+    return l->missing_ms >= (l->has_worked ? PLACEMENT_PREFERENCE_MS : PLACEMENT_REACH_MS);
+}
+
+static uint32_t add_tick(uint32_t ms)
+{
+    return (uint32_t)min_u64((uint64_t)ms + MONITOR_TICK_MS, UINT32_MAX);
+}
+
+/* The time while nobody reaches the peer does not count as missing, because the peer may be down.
+ * It does not reset the count either: the leaves of a star must still know after a restart of the
+ * centre that they cannot reach each other. */
+static void count_time(const struct member *m, struct monitor_link *l)
+{
+    l->has_worked = l->has_worked || l->own.state == LINK_UP;
+    l->up_ms = l->own.state == LINK_UP ? add_tick(l->up_ms) : 0;
+    if (l->own.state != LINK_DOWN)
+        l->missing_ms = 0;
+    else if (monitor_others_reach(m, l->own.peer))
+        l->missing_ms = add_tick(l->missing_ms);
+}
+
+/* ---- Each tick ---- */
 
 static enum link_state classify(const struct member *m, uint64_t peer)
 {
@@ -160,6 +225,7 @@ void monitor_links_tick(struct member *m)
         if (m->hold_n > 0)
             note_load(m, l);
         set_state(m, l, classify(m, l->own.peer));
+        count_time(m, l);
         l->has_caught_up = l->own.state == LINK_UP && consensus_is_leader(m->consensus) &&
                            (l->has_caught_up || !monitor_lags(m, l->own.peer));
         if (reviews || (l->own.rtt_us == 0 && l->round_trip.recent.added > 0))

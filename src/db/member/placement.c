@@ -69,13 +69,22 @@ static bool lacks_reports(const struct placement_view *view)
 }
 
 /* Return true if `from` can reach `to`. If the status reports of some members are missing, assume
- * that every voter reaches the same voters as the leader does. */
+ * that a voter reaches the same voters as the leader does, unless its own report can tell. */
 static bool reaches(const struct placement_view *view, const struct placement_voter *from,
                     const struct placement_voter *to)
 {
-    if (lacks_reports(view))
+    if (lacks_reports(view) && (from == view->voters || !from->condition || to->older))
         return to == view->voters || to->connected;
     return from == to || working_link(from->condition, to->id);
+}
+
+/* Return a member that the voter reaches and to which the leader's link is missing, or 0. */
+static uint64_t missing_peer(const struct placement_view *view, const struct placement_voter *v)
+{
+    for (size_t i = 0; i < view->missing_n; i++)
+        if (working_link(v->condition, view->missing[i]))
+            return view->missing[i];
+    return 0;
 }
 
 /* ---- Eligibility ---- */
@@ -98,8 +107,9 @@ static bool can_take_over(const struct placement_view *view, const struct rank *
 
 /* Score what the cluster could store with this voter as the leader: all writes, only deletes, or
  * nothing. That depends on the voter's own disk and on the disks of a quorum. If the voter's disk
- * is nearly full, treat it as full, because leadership would soon have to move again. The exception
- * is when the current leader's disk is also nearly full, but not yet full. */
+ * is nearly full, treat it as full, because leadership would soon have to move again. There are two
+ * exceptions: the current leader's disk is also nearly full, but not yet full; or the voter would
+ * serve a member that the leader cannot reach. */
 static void rank_disks(const struct placement_view *view, struct rank *r)
 {
     const struct condition *leader = view->voters[0].condition;
@@ -110,7 +120,8 @@ static void rank_disks(const struct placement_view *view, struct rank *r)
         for (enum storing s = STORES_NOTHING; s <= storing_of(view, v); s++)
             able[s] += reaches(view, r->voter, v);
     enum storing own = storing_of(view, r->voter);
-    if (own == STORES_ALL && c && c->tight && (!leader->tight || leader->disk == DISK_FULL))
+    if (own == STORES_ALL && c && c->tight && (!leader->tight || leader->disk == DISK_FULL) &&
+        !missing_peer(view, r->voter))
         own = STORES_DELETES;
     r->by[OWN_DISK] = r->by[STORING] = own;
     while (r->by[STORING] > STORES_NOTHING && able[r->by[STORING]] <= view->n / 2)
@@ -231,7 +242,27 @@ static struct leader_choice explain(const struct placement_view *view, const str
         c.patience_ms = PLACEMENT_REACH_MS;
     if (c.reason == MOVE_LINK_DOWN || c.reason == MOVE_LINK_SLOW)
         c.peer = worst_peer(view->voters[0].condition, next->voter);
+    /* Waiting does not bring a missing link back. An election ignores links, so correct its result
+     * at once. After a transfer, keep a short wait, so that leadership cannot move in a fast
+     * circle. */
+    if (c.reason == MOVE_LINK_DOWN && missing_peer(view, next->voter)) {
+        c.peer = missing_peer(view, next->voter);
+        c.patience_ms = view->elected ? 0 : PLACEMENT_REACH_MS;
+    }
     return c;
+}
+
+/* Return true if the successor reaches fewer voters than the leaving leader, and has a quorum only
+ * as long as that leader runs. This describes a leaf of a star. As the leader it would cut off the
+ * other leaves, now and again when the centre is back. */
+static bool depends_on_leader(const struct placement_view *view, const struct rank *successor,
+                              const struct rank *leader)
+{
+    for (size_t i = 1; i < view->n; i++)
+        if (view->voters[i].connected && view->voters[i].recent)
+            return false;
+    return successor->voter->condition && successor->by[VOTERS] < leader->by[VOTERS] &&
+           successor->by[VOTERS] - 1 <= (int64_t)view->n / 2;
 }
 
 struct leader_choice placement_choose_leader(const struct placement_view *view)
@@ -244,7 +275,7 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
             (!best.voter || is_better_successor(&r, &best)))
             best = r;
     }
-    if (!best.voter)
+    if (!best.voter || (view->leaving && depends_on_leader(view, &best, &leader)))
         return (struct leader_choice){0};
     if (view->leaving)
         return (struct leader_choice){.reason = MOVE_LEAVING, .to = best.voter->id};

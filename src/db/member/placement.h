@@ -40,6 +40,7 @@ struct placement_voter {
     bool connected;  /* the leader can send to the voter */
     bool lags;       /* the voter lacks entries that were committed some time ago */
     bool removed;    /* the voter is about to be removed */
+    bool recent;     /* the voter has just connected, so the reports may not show all its links */
 };
 
 /* The leader's view of the voters. voters[0] is the leader. Its condition is not NULL, and its
@@ -50,6 +51,10 @@ struct placement_view {
     uint64_t wal_hung_us; /* for how long the leader's WAL has hung, or 0 */
     bool leaving;         /* the leader is leaving, so a successor must be chosen */
     bool pinned;          /* an operator has chosen the leader, so only criteria 1 to 3 apply */
+    bool elected;         /* the leader has won an ordinary election; no transfer has chosen it */
+    /* The members to which the leader's link is not expected to come up soon. */
+    uint64_t missing[MEMBERS_MAX];
+    size_t missing_n;
 };
 
 struct leader_choice {

@@ -5,6 +5,7 @@
 #include "core/base/wr.h"
 #include "core/crypto/digest.h"
 #include "core/env/metrics.h"
+#include "db/member/reach.h"
 #include "db/state/members.h"
 #include "server/v3/access.h"
 #include "server/v3/outbound_urls.h"
@@ -244,7 +245,9 @@ static uint64_t new_id(const struct api *a, const struct slice *urls, size_t n)
 struct electorate {
     size_t voters;
     size_t started;
-    size_t connected;
+    size_t running;
+    size_t connected; /* the most voters that one leader could reach, including itself */
+    bool lacks_links; /* this member never has a link to one of the voters */
 };
 
 static struct electorate electorate(const struct api *a, const struct pb_member *members, size_t n,
@@ -256,8 +259,10 @@ static struct electorate electorate(const struct api *a, const struct pb_member 
             continue;
         e.voters++;
         e.started += members[i].name.n > 0;
-        e.connected += member_reaches(a->member, members[i].id);
+        e.running += member_is_running(a->member, members[i].id);
+        e.lacks_links = e.lacks_links || member_lacks_link(a->member, members[i].id);
     }
+    e.connected = member_best_reach(a->member, but);
     return e;
 }
 
@@ -311,8 +316,22 @@ static bool may_add(struct api *a, struct arena *arena, bool learner, struct clu
                                                         : api_explain_voters(a));
 }
 
-/* Check that removing a member keeps the quorum. If that member is unreachable anyway, the other
- * voters need only have started; they need not be connected. */
+static bool refuse_split(struct api *a, const struct electorate *e, struct cluster_refusal *why)
+{
+    buf_clear(&a->missing);
+    buf_printf(
+        &a->missing,
+        "moat: the cluster would lose its quorum without this member: a leader must reach "
+        "%zu of the %zu remaining voting members, but the links between them connect only "
+        "%zu. First add a voting member that the others can reach, or start it if it is down",
+        majority_of(e->voters), e->voters, e->connected);
+    buf_append_u8(&a->missing, 0);
+    return refused(why, ETCD_ERROR_COUNT, (const char *)a->missing.p);
+}
+
+/* Check that removing a member keeps the quorum. If that member is down anyway, the other voters
+ * need only have started; they need not be connected. That does not hold if links between them are
+ * missing: the member may come back in time to commit its own removal. */
 static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct cluster_refusal *why)
 {
     size_t n;
@@ -323,8 +342,12 @@ static bool may_remove(struct api *a, struct arena *arena, uint64_t id, struct c
         return true;
     if (e.started < majority_of(e.voters))
         return refused(why, ETCD_MEMBER_NOT_ENOUGH_STARTED, explain_loss(a, e.voters, e.started));
-    return !member_reaches(a->member, id) || e.connected >= majority_of(e.voters) ||
-           refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.connected));
+    if (e.connected >= majority_of(e.voters) || !m)
+        return true;
+    bool runs = member_is_running(a->member, id);
+    if (e.running >= majority_of(e.voters) || (!runs && e.lacks_links))
+        return refuse_split(a, &e, why);
+    return !runs || refused(why, ETCD_UNHEALTHY, explain_loss(a, e.voters, e.running));
 }
 
 /* Reject peer URLs without TLS if this member requires TLS. It would never dial such a peer, so the
@@ -424,6 +447,7 @@ void serve_member_update(void *arg, struct rpc_call *call, struct slice message)
 
 struct promotion {
     struct leader_rpc ask;
+    struct leader_rpc link;
     struct api *api;
     struct rpc_call *call;
     uint64_t id;
@@ -436,19 +460,43 @@ static void refuse_promotion(struct api *a, struct rpc_call *call, enum etcd_err
     rpc_fail_etcd(call, e, explain);
 }
 
+/* Fail the promotion and return true if no leader has answered. */
+static bool fail_if_unanswered(const struct promotion *p, enum rc rc)
+{
+    if (rc != RC_TIMEOUT && rc != RC_CLOSED)
+        return false;
+    refuse_promotion(p->api, p->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED,
+                     api_explain_voters(p->api));
+    return true;
+}
+
+/* A learner that has lost its link to the leader may still have most of the log. As a voter, it
+ * would enlarge the quorum without contributing to it. */
+static void on_link(struct leader_rpc *ask, enum rc rc, int64_t level)
+{
+    struct promotion *p = CONTAINER_OF(ask, struct promotion, link);
+    struct pb_member member = {.id = p->id};
+    if (fail_if_unanswered(p, rc))
+        return;
+    if (rc == RC_OK && level == 0 && p->api->opt.strict_reconfig && !p->api->opt.members_file)
+        refuse_promotion(p->api, p->call, ETCD_LEARNER_NOT_READY,
+                         "the learner has no link to the leader: check that it is running and can "
+                         "connect to the leader, and try again later");
+    else
+        propose(p->api, p->call, RAFT_REQUEST_MEMBER_PROMOTE, &member);
+}
+
 static void on_progress(struct leader_rpc *ask, enum rc rc, int64_t permille)
 {
     struct promotion *p = CONTAINER_OF(ask, struct promotion, ask);
-    struct pb_member member = {.id = p->id};
-    if (rc == RC_TIMEOUT || rc == RC_CLOSED)
-        refuse_promotion(p->api, p->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED,
-                         api_explain_voters(p->api));
-    else if ((rc != RC_OK || permille < READY_PERMILLE) && !p->api->opt.members_file)
+    if (fail_if_unanswered(p, rc))
+        return;
+    if ((rc != RC_OK || permille < READY_PERMILLE) && !p->api->opt.members_file)
         refuse_promotion(p->api, p->call, ETCD_LEARNER_NOT_READY,
                          "the learner has not caught up with the leader: check that it is running, "
                          "and try again later");
     else
-        propose(p->api, p->call, RAFT_REQUEST_MEMBER_PROMOTE, &member);
+        leader_rpc(p->api->member, MEMBER_LINKED_LEVEL, (int64_t)p->id, &p->link);
 }
 
 static void promote_now(struct api *a, struct rpc_call *call, void *request)
@@ -462,7 +510,8 @@ static void promote_now(struct api *a, struct rpc_call *call, void *request)
         return;
     }
     struct promotion *p = arena_alloc(&call->arena, sizeof(*p));
-    *p = (struct promotion){.ask.done = on_progress, .api = a, .call = call, .id = r->id};
+    *p = (struct promotion){
+        .ask.done = on_progress, .link.done = on_link, .api = a, .call = call, .id = r->id};
     if (state_etcd_version(a->state) != 0)
         refuse_promotion(a, call, ETCD_NOT_CAPABLE,
                          api_explain_refusal(a, call, MEMBER_WHY_SWITCH));

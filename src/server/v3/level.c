@@ -1,6 +1,7 @@
 #include "server/v3/level.h"
 
 #include "db/member/level.h"
+#include "db/member/reach.h"
 #include "server/v3/access.h"
 #include "server/v3/inner.h"
 #include "switch/engine/engine.h"
@@ -48,30 +49,79 @@ static void describe_switch(const struct switch_status *status, struct pb_level_
     }
 }
 
-static void reply_level(struct api *a, struct rpc_call *call, void *request)
+/* Collects the level that each member supports. Allocated in the call's arena. */
+struct survey {
+    struct leader_rpc ask;
+    struct api *api;
+    struct rpc_call *call;
+    struct pb_level_member *members;
+    size_t n;
+    size_t next; /* the member to examine next */
+};
+
+static void finish_survey(const struct survey *s)
 {
+    struct api *a = s->api;
     struct pb_response_header header = api_header(a);
     struct pb_level_feature waiting[ARRAY_LEN(features)];
     unsigned level = state_level(a->state);
-    struct pb_level_response out = {
-        .header = &header, .level = level, .release = release_of(level), .waiting = waiting};
-    const struct pb_member *members = api_members(a, &call->arena, &out.members_n);
-    (void)request;
-    out.members = arena_alloc(&call->arena, out.members_n * sizeof(*out.members));
-    for (size_t i = 0; i < out.members_n; i++) {
-        uint64_t id = members[i].id;
-        unsigned supported =
-            member_reaches(a->member, id) ? member_support(a->member, id).level : 0;
-        out.members[i] =
-            (struct pb_level_member){id, members[i].name, supported, release_of(supported)};
-    }
+    struct pb_level_response out = {.header = &header,
+                                    .level = level,
+                                    .release = release_of(level),
+                                    .members = s->members,
+                                    .members_n = s->n,
+                                    .waiting = waiting};
+    for (size_t i = 0; i < s->n; i++)
+        s->members[i].release = release_of((unsigned)s->members[i].supported_level);
     for (size_t i = 0; i < ARRAY_LEN(features); i++)
         if (features[i].level > level)
             waiting[out.waiting_n++] = features[i];
     struct switch_status status;
     if (switch_status(a->member, &status))
         describe_switch(&status, &out);
-    api_reply(call, &wire_level_response, &out);
+    api_reply(s->call, &wire_level_response, &out);
+}
+
+/* Ask the leader about each member that runs, but has no link to this one. */
+static void continue_survey(struct survey *s)
+{
+    struct member *m = s->api->member;
+    for (; s->next < s->n; s->next++) {
+        struct pb_level_member *next = &s->members[s->next];
+        if (member_reaches(m, next->id)) {
+            next->supported_level = member_support(m, next->id).level;
+        } else if (member_is_running(m, next->id)) {
+            leader_rpc(m, MEMBER_LINKED_LEVEL, (int64_t)next->id, &s->ask);
+            return;
+        }
+    }
+    finish_survey(s);
+}
+
+static void on_linked_level(struct leader_rpc *ask, enum rc rc, int64_t level)
+{
+    struct survey *s = CONTAINER_OF(ask, struct survey, ask);
+    if (rc == RC_TIMEOUT || rc == RC_CLOSED) {
+        rpc_fail_etcd(s->call, rc == RC_TIMEOUT ? ETCD_TIMEOUT : ETCD_STOPPED,
+                      api_explain_voters(s->api));
+        return;
+    }
+    s->members[s->next++].supported_level = rc == RC_OK ? (uint64_t)level : 0;
+    continue_survey(s);
+}
+
+static void reply_level(struct api *a, struct rpc_call *call, void *request)
+{
+    struct survey *s = arena_alloc(&call->arena, sizeof(*s));
+    *s = (struct survey){.ask.done = on_linked_level, .api = a, .call = call};
+    const struct pb_member *members = api_members(a, &call->arena, &s->n);
+    (void)request;
+    s->members = arena_alloc(&call->arena, s->n * sizeof(*s->members));
+    /* Copy the names, because the member list can change while the leader is asked. */
+    for (size_t i = 0; i < s->n; i++)
+        s->members[i] = (struct pb_level_member){
+            .id = members[i].id, .name = slice_str(arena_string(&call->arena, members[i].name))};
+    continue_survey(s);
 }
 
 void serve_level_get(void *arg, struct rpc_call *call, struct slice message)
@@ -103,7 +153,8 @@ static void refuse_raise(const struct raise *r)
     if (member_check_raise(r->api->member, r->level, &why) == RC_OK)
         err_set(&why, RC_AGAIN,
                 "cannot raise the feature level to %u: the leader is not connected to every "
-                "member; run `moat ctl level` against the leader to see which member is missing",
+                "member, or a member must be upgraded first; run `moat ctl level` against the "
+                "leader to see which member",
                 r->level);
     rpc_fail(r->call, GRPC_FAILED_PRECONDITION, why.text, NULL);
 }

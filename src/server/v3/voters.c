@@ -1,11 +1,19 @@
 /* Explains errors that are caused by unreachable voting members, and ends the streams that require
  * a leader when there is none. */
 #include "db/member/conflict.h"
+#include "db/member/reach.h"
 #include "db/state/auth.h"
 #include "db/state/members.h"
 #include "server/v3/inner.h"
 
 #include <inttypes.h>
+
+/* A follower needs no link to the other followers, so it does not miss those that run. */
+static bool is_missed(const struct api *a, uint64_t id)
+{
+    return consensus_is_leader(a->consensus) ? !member_reaches(a->member, id)
+                                             : !member_is_running(a->member, id);
+}
 
 /* Return the number of unreachable voters. If `names` is true, also append their IDs, names and
  * URLs to a->missing. */
@@ -17,7 +25,7 @@ static size_t find_missing(struct api *a, bool names)
     size_t missing = 0;
     for (size_t i = 0; i < n; i++) {
         const struct pb_member *m = members_find(ms, all[i].id);
-        if ((m && m->is_learner) || member_reaches(a->member, all[i].id))
+        if ((m && m->is_learner) || !is_missed(a, all[i].id))
             continue;
         struct slice url = m && m->peer_urls_n > 0 ? m->peer_urls[0] : slice_str(all[i].address);
         struct slice name = m && m->name.n > 0 ? m->name : SLICE_LIT("");

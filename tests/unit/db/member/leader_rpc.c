@@ -307,7 +307,7 @@ static void what_cannot_be_read_is_refused(void **state)
                          RC_MALFORMED);
     }
     memcpy(changed, ask_message, sizeof(changed));
-    changed[1] = MEMBER_PROGRESS + 1; /* a question of a later version */
+    changed[1] = MEMBER_LINKED_LEVEL + 1; /* a question of a later version */
     assert_int_equal(member_receive(m, GROUP_FIRST + 1, slice_of(changed, sizeof(changed)), &err),
                      RC_MALFORMED);
     assert_int_equal(member_receive(m, GROUP_FIRST + 1, slice_of(answer, sizeof(answer)), &err),

@@ -97,6 +97,24 @@ static void an_old_or_absent_member_blocks_the_raise_and_is_named(void **state)
     group_close(&g);
 }
 
+/* Member 1 knows member 2 only through the leader's reports. */
+static void a_follower_leaves_a_member_without_a_link_for_the_leader_to_check(void **state)
+{
+    (void)state;
+    for (unsigned level = LEVEL_NEWEST - 1; level <= LEVEL_NEWEST; level++) {
+        struct group g;
+        group_open(&g);
+        group_lead(&g, 0);
+        restart_with(&g, 2, level);
+        g.up[1][2] = g.up[2][1] = false;
+        member_connected(member_of(&g, 1), GROUP_FIRST + 2, false);
+        member_connected(member_of(&g, 2), GROUP_FIRST + 1, false);
+        group_pass_ms(&g, 15000);
+        assert_int_equal(raise_through(&g, 1), level == LEVEL_NEWEST ? ETCD_OK : ETCD_NOT_CAPABLE);
+        group_close(&g);
+    }
+}
+
 static void a_follower_that_missed_the_raise_catches_up(void **state)
 {
     struct group g;
@@ -150,6 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_newer_entry_stays_out_of_the_log_until_the_raise),
         cmocka_unit_test(an_old_or_absent_member_blocks_the_raise_and_is_named),
+        cmocka_unit_test(a_follower_leaves_a_member_without_a_link_for_the_leader_to_check),
         cmocka_unit_test(a_follower_that_missed_the_raise_catches_up),
         cmocka_unit_test(a_new_cluster_is_raised_when_its_last_founder_connects),
         cmocka_unit_test(upgrading_an_old_founder_does_not_raise_the_level),

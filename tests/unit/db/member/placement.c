@@ -135,6 +135,66 @@ static void the_centre_of_a_star_leads_whatever_its_disk_does(void **state)
     }
 }
 
+static void a_full_centre_keeps_the_lead_while_a_leaf_restarts(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    c.of[A].disk = DISK_FULL;
+    c.view.voters[C].condition = NULL;
+    c.view.voters[C].unreported = true;
+    assert_true(moves(&c, MOVE_DISK_FULL, B));
+    set_link(&c, B, C, LINK_DOWN, 1);
+    assert_true(stays(&c));
+}
+
+static void set_missing(struct cluster *c, size_t at)
+{
+    c->view.missing[c->view.missing_n++] = at + 1;
+}
+
+static void a_missing_link_moves_an_elected_leader_at_once(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    set_link(&c, A, B, LINK_DOWN, 1);
+    c.of[C].links[B].rtt_high_us = 100000;
+    c.view.elected = true;
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, PLACEMENT_PREFERENCE_MS);
+    set_missing(&c, B);
+    assert_true(moves(&c, MOVE_LINK_DOWN, C));
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, 0);
+    c.view.elected = false;
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, PLACEMENT_REACH_MS);
+}
+
+static void the_centre_of_a_star_leads_with_a_nearly_full_disk(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    set_link(&c, A, B, LINK_DOWN, 1);
+    set_missing(&c, B);
+    c.of[C].tight = true;
+    assert_true(moves(&c, MOVE_LINK_DOWN, C));
+    swap_leader(&c, C);
+    c.view.missing_n = 0;
+    assert_true(stays(&c));
+}
+
+static void a_leaving_centre_chooses_no_leaf_unless_links_may_still_come_up(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    c.view.leaving = true;
+    set_link(&c, B, C, LINK_DOWN, 1);
+    assert_true(stays(&c));
+    c.view.voters[C].recent = true;
+    assert_true(moves(&c, MOVE_LEAVING, B));
+}
+
 static void learners_count_after_voters(void **state)
 {
     (void)state;
@@ -277,6 +337,10 @@ int main(void)
         cmocka_unit_test(a_link_with_jitter_is_better_than_one_that_is_always_slow),
         cmocka_unit_test(a_leader_without_cpu_time_moves_unless_the_others_have_none),
         cmocka_unit_test(the_centre_of_a_star_leads_whatever_its_disk_does),
+        cmocka_unit_test(a_full_centre_keeps_the_lead_while_a_leaf_restarts),
+        cmocka_unit_test(a_missing_link_moves_an_elected_leader_at_once),
+        cmocka_unit_test(the_centre_of_a_star_leads_with_a_nearly_full_disk),
+        cmocka_unit_test(a_leaving_centre_chooses_no_leaf_unless_links_may_still_come_up),
         cmocka_unit_test(learners_count_after_voters),
         cmocka_unit_test(priority_needs_a_fit_voter_and_no_choice_of_the_operator),
         cmocka_unit_test(a_full_leader_moves_only_to_a_disk_with_room),
