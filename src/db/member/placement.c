@@ -163,7 +163,13 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     struct rank r = {.voter = v};
     rank_disks(view, &r);
     r.by[ELIGIBLE] = v == view->voters || can_take_over(view, &r);
-    if (!c || lacks_reports(view))
+    if (lacks_reports(view)) {
+        /* Incomplete reports are no reason to move, but they can be a reason to stay. */
+        for (const struct placement_voter *to = view->voters; to < view->voters + view->n; to++)
+            r.by[VOTERS] -= reaches(view, view->voters, to) && !reaches(view, v, to);
+        return r;
+    }
+    if (!c)
         return r;
     rank_links(view, &r);
     if (view->pinned && !view->leaving)
@@ -235,6 +241,11 @@ static struct leader_choice explain(const struct placement_view *view, const str
                               .patience_ms = PLACEMENT_PREFERENCE_MS};
     if (c.reason == MOVE_DISK_FULL || c.reason == MOVE_DISK_HUNG)
         c.patience_ms = 0;
+    /* If only the candidate's own disk is better, the transfer allows no further writes. Do not
+     * hurry while a voter is absent: that voter may be restarting, and have no link to the
+     * candidate. */
+    if (criterion == OWN_DISK && !lacks_reports(view) && next->by[VOTERS] < (int64_t)view->n)
+        c.patience_ms = PLACEMENT_PREFERENCE_MS;
     /* If the leader's link to a voter is down, shorten the wait before the transfer to
      * PLACEMENT_REACH_MS. Keep the longer wait if the candidate's links lose packets, because such
      * links are often down only briefly. */
@@ -261,7 +272,8 @@ static bool depends_on_leader(const struct placement_view *view, const struct ra
     for (size_t i = 1; i < view->n; i++)
         if (view->voters[i].connected && view->voters[i].recent)
             return false;
-    return successor->voter->condition && successor->by[VOTERS] < leader->by[VOTERS] &&
+    return !lacks_reports(view) && successor->voter->condition &&
+           successor->by[VOTERS] < leader->by[VOTERS] &&
            successor->by[VOTERS] - 1 <= (int64_t)view->n / 2;
 }
 

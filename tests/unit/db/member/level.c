@@ -104,6 +104,11 @@ static void a_follower_leaves_a_member_without_a_link_for_the_leader_to_check(vo
     for (unsigned level = LEVEL_NEWEST - 1; level <= LEVEL_NEWEST; level++) {
         struct group g;
         group_open(&g);
+        g.protocol = MEMBER_PROTOCOL_LEASES;
+        for (size_t i = 0; i < GROUP_N; i++) {
+            group_connect(&g, i, false);
+            group_connect(&g, i, true);
+        }
         group_lead(&g, 0);
         restart_with(&g, 2, level);
         g.up[1][2] = g.up[2][1] = false;

@@ -146,6 +146,9 @@ static void a_full_centre_keeps_the_lead_while_a_leaf_restarts(void **state)
     assert_true(moves(&c, MOVE_DISK_FULL, B));
     set_link(&c, B, C, LINK_DOWN, 1);
     assert_true(stays(&c));
+    c.view.voters[C].unreported = false;
+    set_link(&c, A, C, LINK_DOWN, 1);
+    assert_int_equal(placement_choose_leader(&c.view).patience_ms, PLACEMENT_PREFERENCE_MS);
 }
 
 static void set_missing(struct cluster *c, size_t at)
