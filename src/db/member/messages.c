@@ -123,11 +123,6 @@ void member_unreachable(struct member *m, uint64_t id)
     clone_note_unreachable(m, id);
 }
 
-bool member_reaches(const struct member *m, uint64_t id)
-{
-    return id == m->id.member || consensus_is_connected(m->consensus, id);
-}
-
 void member_emit(struct member *m, uint64_t to, struct buf *out, size_t max)
 {
     struct monitor_link *l = monitor_link_to(m, to);

@@ -125,7 +125,7 @@ bool monitor_others_reach(const struct member *m, uint64_t id)
         uint64_t other = m->monitor.links[i]->own.peer;
         const struct condition *report = monitor_report_of(m, other);
         const struct condition_link *l = report ? condition_link_to(report, id) : NULL;
-        if (l && l->state == LINK_UP && member_reaches(m, other))
+        if (l && l->state == LINK_UP && consensus_is_connected(m->consensus, other))
             return true;
     }
     return false;

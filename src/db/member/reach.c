@@ -4,6 +4,11 @@
 #include "core/text/outbound.h"
 #include "db/member/inner.h"
 
+bool member_reaches(const struct member *m, uint64_t id)
+{
+    return id == m->id.member || consensus_is_connected(m->consensus, id);
+}
+
 static bool is_outbound(const struct member *m, uint64_t id)
 {
     const struct pb_member *known = members_find(state_members(m->state), id);

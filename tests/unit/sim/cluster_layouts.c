@@ -162,7 +162,7 @@ static void fill_centre(struct scenario *s)
     expect_prompt_reads(s);
     assert_int_equal(scenario_new_terms(s), 0);
     move_leader(s, leaf_of(s));
-    scenario_pass(s, 3000);
+    scenario_pass(s, 6000); /* the other leaf needs a snapshot, because the centre keeps no log */
     expect_prompt_reads(s);
 }
 
