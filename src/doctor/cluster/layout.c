@@ -27,7 +27,7 @@ static bool add_link(struct layout *l, size_t a, size_t b, const struct link_fac
     const uint64_t ends = layout_bit(a) | layout_bit(b);
     if ((l->running & ends) != ends || link->between_sites)
         return true;
-    if (link->state == SEEN_LINK_UNKNOWN && (l->outbound & ends) == ends)
+    if (link->state == SEEN_LINK_UNKNOWN && l->outbound & ends)
         return false;
     if (link->state >= SEEN_LINK_DOWN) {
         l->has_broken_link = true;
@@ -67,7 +67,9 @@ struct layout layout_read(const struct survey_result *r, const struct conditions
         const struct survey_member *m = &r->members[i];
         l.voters |= m->listed->is_learner ? 0 : layout_bit(i);
         l.outbound |= layout_is_outbound(m->listed) ? layout_bit(i) : 0;
-        l.links[i] = m->answered || c->disks[i].state != SEEN_DISK_UNKNOWN ? layout_bit(i) : 0;
+        const bool works =
+            m->answered ? m->server->has_leader : c->disks[i].state != SEEN_DISK_UNKNOWN;
+        l.links[i] = works ? layout_bit(i) : 0;
         l.running |= l.links[i];
     }
     for (size_t a = 0; a < l.n; a++)

@@ -15,12 +15,12 @@ struct layout {
     size_t n;
     uint64_t voters;
     uint64_t outbound;
-    uint64_t running;                   /* the members that answer, or that another member hears */
+    uint64_t running; /* they answer with a leader, or another member hears them */
     uint64_t links[SURVEY_SERVERS_MAX]; /* for each running member: itself and its working links */
     bool has_broken_link;
 
     /* The remaining fields are set only if the cluster has outbound members, works, and has
-     * reported the state of each link between two running outbound members. */
+     * reported the state of each link between an outbound member and another running member. */
     bool analysed;
     size_t tolerance; /* the cluster survives the loss of any so many running voters */
     /* The sets of voters whose loss stops the cluster although a quorum would still run. No set

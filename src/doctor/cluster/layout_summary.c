@@ -37,9 +37,9 @@ static void append_fatal_sets(const struct exam *e, struct buf *out)
         const char *names = say_members(e, l->fatal[i]);
         if (is_single(l->fatal[i]))
             buf_printf(out,
-                       "%s is a single point of failure: the cluster stops if %s fails, because no "
-                       "other voting member has links to a quorum.\n",
-                       names, names);
+                       "The member %s is a single point of failure: its loss stops the cluster, "
+                       "because no other voting member has links to a quorum.\n",
+                       names);
         else if (listed++ < LISTED_SETS_MAX)
             buf_printf(out,
                        "The cluster stops if %s fail together, because no other voting member "
@@ -60,7 +60,8 @@ static void append_remedy(const struct exam *e, struct buf *out)
     const struct survey_member *m = &e->r->members[__builtin_ctzll(candidates)];
     buf_printf(out,
                "To remove this weakness, make another voting member reachable, such as %s: open "
-               "or forward its %s, and run `moat join --address ADDRESS` on its machine.\n",
+               "or forward its %s, and run `moat join --address ADDRESS` on its machine. If a "
+               "router forwards, add --behind-nat.\n",
                say_name(e, m->listed), e->r->routed ? "SSH port" : "client and peer ports");
 }
 

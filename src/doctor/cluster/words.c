@@ -258,6 +258,8 @@ const char *say_open_peer_ports(const struct exam *e, const struct survey_member
 {
     AUTO(buf_fini) struct buf test = {0};
     AUTO(buf_fini) struct buf all = {0};
+    if (exam_has_finding(e, "release-lacks-outbound"))
+        return "upgrade each member that runs a release before " OUTBOUND_RELEASE;
     const char *outbound_fix = say_open_to_outbound(e, from);
     if (outbound_fix)
         return outbound_fix;

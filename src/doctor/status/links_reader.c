@@ -34,6 +34,7 @@ static void add_weaknesses(const struct survey_result *r, const struct condition
     const struct layout layout = layout_read(r, c);
     if (!layout.analysed)
         return;
+    out->analysed = true;
     out->fatal_loss = layout.fatal_n > 0 ? layout.tolerance + 1 : 0;
     layout_summary_weaknesses(r, &lines);
     /* Keep whole sentences only. */

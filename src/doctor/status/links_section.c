@@ -52,14 +52,6 @@ static const struct view_link *link_between(const struct view *v, size_t a, size
     return NULL;
 }
 
-static bool has_outbound(const struct view *v)
-{
-    for (size_t i = 0; i < v->members_n; i++)
-        if (v->members[i].outbound)
-            return true;
-    return false;
-}
-
 /* An outbound member accepts connections only from its LAN. */
 static bool can_dial(const struct view *v, size_t from, size_t to)
 {
@@ -83,12 +75,13 @@ static struct point position(const struct view *v, size_t i)
 {
     double n = (double)v->members_n;
     double angle = 2 * M_PI * (double)i / n - (v->members_n == 2 ? M_PI / 2 : 0);
-    return (struct point){(90 + 18 * n) * sin(angle), -(20 + 20 * n) * cos(angle)};
+    double scale = view_has_outbound(v) ? 1.25 : 1; /* keeps the labels clear of the arrowheads */
+    return (struct point){scale * (90 + 18 * n) * sin(angle), -scale * (20 + 20 * n) * cos(angle)};
 }
 
 static int box_height(const struct view *v)
 {
-    return BOX_HEIGHT + (has_outbound(v) ? BOX_LINE : 0);
+    return BOX_HEIGHT + (view_has_outbound(v) ? BOX_LINE : 0);
 }
 
 /* Draw an arrowhead where the line from p meets the box around q. */
@@ -115,9 +108,9 @@ static void draw_line(const struct view *v, size_t a, size_t b, struct buf *line
     struct point p = position(v, a);
     struct point q = position(v, b);
     buf_printf(lines, "<path class=%s d=\"M%.0f %.0fL%.0f %.0f\"/>", class, p.x, p.y, q.x, q.y);
-    if (has_outbound(v) && can_dial(v, a, b))
+    if (view_has_outbound(v) && can_dial(v, a, b))
         draw_arrow(v, p, q, class, lines);
-    if (has_outbound(v) && can_dial(v, b, a))
+    if (view_has_outbound(v) && can_dial(v, b, a))
         draw_arrow(v, q, p, class, lines);
     if (l->state <= SEEN_LINK_UP && v->members_n > LABELLED_MEMBERS)
         return;
@@ -175,7 +168,7 @@ static void draw_member(const struct view *v, size_t i, struct buf *out)
                -BOX_WIDTH / 2, top, BOX_WIDTH, box_height(v), top + 18);
     append_short_name(m->name, out);
     buf_printf(out, "</text><text y=%d>%s</text>", top + 34, look.word);
-    if (has_outbound(v))
+    if (view_has_outbound(v))
         buf_printf(out, "<text y=%d>%s</text>", top + 34 + BOX_LINE,
                    m->outbound ? "Outbound" : "Accepts inbound");
     buf_append_str(out, "</g>\n");
@@ -236,7 +229,7 @@ static bool append_row(const struct view *v, size_t a, size_t b, enum seen_link 
     append_name(v, "<tr><td>", directed ? l->from : v->members[a].id, out);
     append_name(v, directed ? " cannot send to " : " " HTML_DASH " ",
                 directed ? l->to : v->members[b].id, out);
-    if (has_outbound(v)) {
+    if (view_has_outbound(v)) {
         buf_append_str(out, l->between_sites ? "</td><td>Neither" : "</td><td>");
         if (!l->between_sites)
             append_direction(v, a, b, out);
@@ -258,7 +251,7 @@ static void append_table(const struct view *v, struct buf *out)
     buf_printf(out,
                "<table><thead><tr><th>Link</th>%s<th class=n>State</th>"
                "<th class=n>Round trip</th><th class=n>p95</th></tr></thead><tbody>\n",
-               has_outbound(v) ? "<th>Who can dial</th>" : "");
+               view_has_outbound(v) ? "<th>Who can dial</th>" : "");
     for (unsigned state = ARRAY_LEN(link_looks); state-- > 0;)
         for (size_t a = 0; a < v->members_n; a++)
             for (size_t b = a + 1; b < v->members_n && rows < LISTED_LINKS; b++)

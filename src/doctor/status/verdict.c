@@ -51,7 +51,9 @@ static struct verdict healthy(const struct view *v)
 {
     struct verdict out = counted(v, VERDICT_GOOD, "Healthy", "");
     size_t spare = spare_voters(v);
-    if (v->network.fatal_loss == 1)
+    if (view_has_outbound(v) && !v->network.analysed)
+        snprintf(out.consequence, sizeof(out.consequence), "Serves requests.");
+    else if (v->network.fatal_loss == 1)
         snprintf(out.consequence, sizeof(out.consequence), "Has a single point of failure.");
     else if (spare == 0)
         snprintf(out.consequence, sizeof(out.consequence), "Stops if 1 member fails.");

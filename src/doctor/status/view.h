@@ -73,6 +73,7 @@ struct view_network {
     /* Because of missing links to outbound members, the loss of so many voters can stop the cluster
      * although a quorum would still run. 0 if there is no such loss. */
     size_t fatal_loss;
+    bool analysed; /* the cluster has outbound members, and fatal_loss is known */
     char weaknesses[VIEW_WEAKNESSES_BYTES]; /* one sentence per line */
 };
 
@@ -223,5 +224,13 @@ struct view {
     struct view_rights rights;
     struct series series[VIEW_SERIES_COUNT];
 };
+
+static inline bool view_has_outbound(const struct view *v)
+{
+    for (size_t i = 0; i < v->members_n; i++)
+        if (v->members[i].outbound)
+            return true;
+    return false;
+}
 
 #endif

@@ -251,6 +251,11 @@ static void test_a_link_that_nobody_has_reported_is_not_guessed(void **state)
     examine_answers();
     assert_string_equal(weaknesses(), "");
     assert_null(strstr(json(), "fatal_losses"));
+    begin("RRx");
+    answer();
+    lab.servers[2].has_leader = false;
+    examine_answers();
+    assert_has(json(), "\"tolerated_failures\":0");
 }
 
 static void test_a_lan_link_that_is_down_is_a_fault(void **state)

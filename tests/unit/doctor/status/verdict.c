@@ -62,6 +62,9 @@ static void missing_links_reduce_what_the_cluster_can_lose(void **state)
     assert_verdict(&view, VERDICT_GOOD, "Healthy", "Has a single point of failure.");
     cluster(5, 5, 5)->network.fatal_loss = 2;
     assert_verdict(&view, VERDICT_GOOD, "Healthy", "Can lose 1 member.");
+    cluster(3, 3, 3)->members_n = 1;
+    view.members[0].outbound = true; /* and its links are not known yet */
+    assert_verdict(&view, VERDICT_GOOD, "Healthy", "Serves requests.");
     cluster(5, 4, 4)->network.fatal_loss = 1;
     assert_non_null(strstr(verdict_of(&view).detail, "now has a single point of failure"));
 }
