@@ -49,7 +49,7 @@ static bool never_grew(struct wal_options options)
            found.first_index <= 1;
 }
 
-static bool is_marked_as_copy(const char *wal, uint64_t member)
+bool facts_is_copy(const char *wal, uint64_t member)
 {
     AUTO(mem_free_at) char *path = mem_printf("%s/" RUNS_FILE, wal);
     AUTO(buf_fini) struct buf bytes = {0};
@@ -71,7 +71,7 @@ static void read_identity(const struct conf *conf, const char *wal, bool read_lo
         return;
     uint64_t founder = options.member_id;
     out->exists = true;
-    out->is_copy = is_marked_as_copy(wal, options.member_id);
+    out->is_copy = facts_is_copy(wal, options.member_id);
     out->owner = find_owner(conf, options.member_id);
     out->alone = read_log && conf->member_count > 1 &&
                  ids_cluster(&founder, 1) == options.cluster_id && never_grew(options);

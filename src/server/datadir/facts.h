@@ -12,4 +12,7 @@
 bool facts_gather(const struct conf *conf, const struct origin *o, struct review_data *out);
 void facts_fini(struct review_data *d);
 
+/* Return true if the member has recorded that this directory is a copy (db/member/clone.h). */
+bool facts_is_copy(const char *wal, uint64_t member);
+
 #endif

@@ -3,6 +3,7 @@
 #include "core/base/mem.h"
 #include "core/os/dir_names.h"
 #include "net/io/loop.h"
+#include "server/datadir/facts.h"
 #include "server/datadir/recover.h"
 #include "setup/node/jobs.h"
 #include "setup/node/paths.h"
@@ -191,6 +192,16 @@ const char *node_data_find_other_file(struct node *n)
         if (is_other_file(names.v[i]))
             return setup_text(n->s, "%s/%s", node_data_path(n), names.v[i]);
     return NULL;
+}
+
+bool node_data_is_copy(struct node *n)
+{
+    AUTO(datadir_fini) struct datadir dir = {0};
+    account_enter(&n->account);
+    const bool is_copy = datadir_find(n->places.data, "", &dir, &(struct err){0}) == RC_OK &&
+                         facts_is_copy(dir.wal, n->plan.member_id);
+    account_leave(&n->account);
+    return is_copy;
 }
 
 bool node_data_is_in_use(struct node *n)

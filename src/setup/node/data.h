@@ -29,6 +29,9 @@ struct inspect_summary node_data_summarize(struct node *n);
  */
 const char *node_data_find_other_file(struct node *n);
 
+/* Return true if the other members have stopped this outbound member's server as a copy. */
+bool node_data_is_copy(struct node *n);
+
 bool node_data_is_in_use(struct node *n); /* by a server; also true if that is unknown */
 /* Give the server of a killed command some time to exit. Returns false if it still runs. */
 bool node_data_await_unlocked(struct node *n);

@@ -1,6 +1,5 @@
 #include "setup/node/locate.h"
 
-#include "core/text/outbound.h"
 #include "setup/attendant/attendant.h"
 #include "setup/node/data.h"
 #include "setup/node/host.h"
@@ -45,13 +44,15 @@ static enum rc ask_is_connected(struct node *n, uint64_t id, bool *out)
  * nothing. */
 enum member_location locate_member(struct node *n, uint64_t id, bool has_quorum)
 {
-    const bool outbound = outbound_is_url(slice_str(plan_url(n->s, &n->plan, n->plan.peer_port)));
+    const bool outbound = n->plan.outbound;
     const bool own_address = !outbound && host_is_own(n->plan.address);
     const uint64_t deadline_ns = blocking_deadline(STALE_CONNECTION_MS);
     if (own_address && !has_quorum)
         return RUNS_UNSEEN;
     for (;; setup_sleep_ms(POLL_MS)) {
         struct pb_status_response local;
+        if (outbound && node_data_is_copy(n))
+            return RUNS_ELSEWHERE;
         const bool is_last = blocking_now_ns() >= deadline_ns;
         const bool runs = node_data_is_in_use(n);
         const bool answers = runs && ask_locally(n, &local);
