@@ -11,6 +11,9 @@
 /* The lowest protocol layer. It sends the preface, and otherwise passes everything through. */
 struct stream {
     struct layer layer;
+    /* The connection sets layer.below only after on_connect has returned. The upper layer may copy
+     * its own `below` before this layer is called again, so it gets this one at once. */
+    struct layer_below below;
     struct layer *above; /* NULL while the connection is being opened */
     struct list item;    /* in peers.call_back_streams */
     struct peers *peers;
@@ -27,12 +30,34 @@ static void stream_free(struct stream *s)
     free(s);
 }
 
-/* Return the upper layer. The connection sets `below` only after on_connect has returned. */
 static struct layer *above(struct layer *l)
 {
-    struct stream *s = CONTAINER_OF(l, struct stream, layer);
-    s->above->below = l->below;
-    return s->above;
+    return CONTAINER_OF(l, struct stream, layer)->above;
+}
+
+static struct layer_below *connection_of(struct layer_below *b)
+{
+    return CONTAINER_OF(b, struct stream, below)->layer.below;
+}
+
+static void below_wake(struct layer_below *b)
+{
+    connection_of(b)->wake(connection_of(b));
+}
+
+static void below_pause(struct layer_below *b, bool paused)
+{
+    connection_of(b)->pause(connection_of(b), paused);
+}
+
+static void below_finish(struct layer_below *b)
+{
+    connection_of(b)->finish(connection_of(b));
+}
+
+static void below_end(struct layer_below *b)
+{
+    connection_of(b)->end(connection_of(b));
 }
 
 static enum rc stream_feed(struct layer *l, struct slice in)
@@ -57,6 +82,7 @@ static bool stream_pending(const struct layer *l)
 
 static void stream_close(struct layer *l, enum rc why)
 {
+    above(l)->below->why = l->below->why;
     above(l)->ops->close(above(l), why);
     stream_free(CONTAINER_OF(l, struct stream, layer));
 }
@@ -73,6 +99,8 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
         stream_free(s);
         return NULL;
     }
+    s->below = (struct layer_below){below_wake, below_pause, below_finish, below_end};
+    s->above->below = &s->below;
     s->layer.ops = &ops;
     return &s->layer;
 }
