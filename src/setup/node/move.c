@@ -405,6 +405,8 @@ enum rc move_if_wanted(struct node *n,
     /* Behind NAT, every start would wait for the answer. */
     if (rc == RC_OK && !p->behind_nat && !p->outbound)
         rc = locate_check_not_copy(n, locate_member(n, p->member_id, false));
+    else if (rc == RC_OK && p->outbound && node_data_is_copy(n))
+        rc = locate_check_not_copy(n, RUNS_ELSEWHERE);
     if (rc != RC_OK || (!differs && !steps_are_pending(p, operation.name)))
         return rc;
     struct plan moved = *p;
