@@ -4,6 +4,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/outbound.h"
 #include "core/x509/crl.h"
+#include "core/x509/member.h"
 #include "etcd/client/calls.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/owner.h"
@@ -137,9 +138,11 @@ static bool has_outbound_member(const struct ca_dir *ca)
 {
     for (size_t i = 0; i < ca->issued.n; i++) {
         AUTO(pki_template_fini) struct pki_template t = {0};
-        const bool is_issuer = issuers_read(ca, &ca->issued.v[i], &t);
-        for (size_t k = 0; is_issuer && k < t.names.n; k++)
-            if (outbound_is_host(slice_str(t.names.v[k].text)))
+        AUTO(pki_list_fini) struct pki_list hosts = {0};
+        if (issuers_read(ca, &ca->issued.v[i], &t))
+            pki_member_hosts(&t, &hosts);
+        for (size_t k = 0; k < hosts.n; k++)
+            if (outbound_is_host(slice_str(hosts.v[k].text)))
                 return true;
     }
     return false;
