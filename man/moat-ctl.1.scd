@@ -176,7 +176,8 @@ cluster is unhealthy.
 
 Commands accept a unique member name instead of an ID, unless the program is named *etcdctl*. With
 *--cluster*, the *endpoint* commands query every member. As in etcdctl, *--cluster* sends the password or token to every
-advertised client URL, including *http* URLs, even if the endpoints use TLS.
+advertised client URL, including *http* URLs, even if the endpoints use TLS. An outbound member is queried only at its
+name _NAME_.moat.invalid, through another member. This needs the certificate of an enrolled client.
 
 *alarm disarm*
 	Clears all alarms.

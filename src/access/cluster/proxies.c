@@ -2,6 +2,7 @@
 
 #include "access/rights/key_text.h"
 #include "core/text/outbound.h"
+#include "etcd/client/outbound_route.h"
 
 #define MEMBER_MS 2000u /* how long a member that is down delays the command */
 
@@ -34,10 +35,10 @@ static bool ask_at(struct connection *link, struct slice url, uint64_t id, struc
         allowed = allowed || slice_eq(to.endpoints[i], url);
     to.endpoints = &url;
     to.endpoints_n = 1;
-    to.timeout_ms = MEMBER_MS;
+    to.timeout_ms = outbound_route_timeout_ms(url, MEMBER_MS);
     if (!allowed || connect_client_options(&to, &opt, &(struct err){0}) != RC_OK)
         return false;
-    AUTO(calls_fini) struct calls calls = {client_new(&link->loop, &opt), MEMBER_MS};
+    AUTO(calls_fini) struct calls calls = {client_new(&link->loop, &opt), to.timeout_ms};
     bool answered = client_login(calls.client, &calls.status) == RC_OK && ask(&calls, c) == id;
     client_free(calls.client);
     return answered;

@@ -385,3 +385,8 @@ void outbound_route_open(struct io_loop *loop, const struct outbound_route_optio
         add_member(r, opt->endpoints[i]);
     io_dial_set_outbound_route(loop, &r->route);
 }
+
+uint64_t outbound_route_timeout_ms(struct slice url, uint64_t direct_ms)
+{
+    return outbound_is_url(url) ? 3 * direct_ms : direct_ms;
+}

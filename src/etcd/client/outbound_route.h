@@ -27,5 +27,8 @@ struct outbound_route_options { /* copied */
 
 /* Install the route on the loop, which then owns it. It replaces an earlier one. */
 void outbound_route_open(struct io_loop *loop, const struct outbound_route_options *opt);
+/* Return the timeout for one request on a new connection to `url`, given that for a direct
+ * connection. A stream needs about three times as many round trips. */
+uint64_t outbound_route_timeout_ms(struct slice url, uint64_t direct_ms);
 
 #endif

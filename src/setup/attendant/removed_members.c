@@ -4,6 +4,7 @@
  * suspicion and addresses. The CA's record says whom to ask, and which key each must present. */
 #include "core/base/fnv.h"
 #include "core/base/wr.h"
+#include "etcd/client/outbound_route.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/member_url.h"
 
@@ -45,7 +46,9 @@ static struct reply ask_through(struct turn *t, struct blocking_loop *loop, cons
                                        .tls = client_tls_new(&files, &(struct err){0})};
     if (!opt.tls)
         return r;
-    AUTO(calls_fini) struct calls c = {client_new(loop, &opt), .timeout_ms = ASK_MS};
+    AUTO(calls_fini)
+    struct calls c = {client_new(loop, &opt),
+                      .timeout_ms = outbound_route_timeout_ms(at->client_urls[0], ASK_MS)};
     if (calls_run_in(&c, METHOD_MEMBER_LIST, &(struct pb_member_list_request){true},
                      &t->calls.arena, &r.list) != RC_OK)
         r = (struct reply){.has_vote = !calls_failed_with(&c, ETCD_NOT_SUPPORTED_FOR_LEARNER)};

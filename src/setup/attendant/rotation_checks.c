@@ -1,5 +1,6 @@
 /* rotation_checks - finds out whether the members and the clients have followed a rotation. */
 #include "core/x509/signed_text.h"
+#include "etcd/client/outbound_route.h"
 #include "pki/ca/machines.h"
 #include "pki/ca/rotate.h"
 #include "pki/doctor/dial.h"
@@ -21,10 +22,11 @@ static enum rc diagnose_through(struct turn *t, struct blocking_loop *loop,
                                 struct pb_diagnose_response *out)
 {
     const struct tls_options files = identity_options(&t->a->identity);
-    AUTO(calls_fini) struct calls c = {.timeout_ms = DIAGNOSE_MS};
+    AUTO(calls_fini) struct calls c = {0};
     struct tls *tls = m->client_urls_n > 0 ? client_tls_new(&files, &(struct err){0}) : NULL;
     if (!tls)
         return RC_NOT_FOUND;
+    c.timeout_ms = outbound_route_timeout_ms(m->client_urls[0], DIAGNOSE_MS);
     c.client = client_new(
         loop, &(struct client_options){.endpoints = m->client_urls, .endpoints_n = 1, .tls = tls});
     enum rc rc = calls_run_in(&c, METHOD_DIAGNOSE, &(struct pb_diagnose_request){clients_of_ca},
