@@ -1,6 +1,7 @@
 /* crl_numbers - compares the CA's revocation lists with those that the voters use. The numbers come
  * from /metrics, because a member keeps its lists when the published keys are deleted. */
 #include "core/x509/crl.h"
+#include "etcd/client/outbound_route.h"
 #include "net/fetch/get.h"
 #include "setup/attendant/inner.h"
 #include "wire/mailbox.h"
@@ -21,6 +22,11 @@ static struct texts list_voters(struct turn *t)
             texts_add(&urls, arena, arena_string(arena, m->client_urls[0]));
     }
     return urls.n > 0 ? urls : t->cluster.endpoints;
+}
+
+static uint64_t deadline_for(const char *url)
+{
+    return blocking_deadline(outbound_route_timeout_ms(slice_str(url), ASK_MS));
 }
 
 /* Returns "" if the voter does not answer. */
@@ -65,7 +71,7 @@ bool crl_numbers_are_known(struct turn *t)
 {
     const struct texts urls = list_voters(t);
     for (size_t k = 0; k < urls.n; k++) {
-        const char *page = fetch_metrics(t, urls.v[k], blocking_deadline(ASK_MS));
+        const char *page = fetch_metrics(t, urls.v[k], deadline_for(urls.v[k]));
         AUTO(ca_close) struct ca_dir ca;
         enum rc rc = turn_read_ca(t, &ca);
         for (size_t i = 0; i < ca.cas_n && rc == RC_OK; i++)
@@ -89,7 +95,7 @@ enum rc crl_numbers_await(struct turn *t)
     enum rc rc = turn_read_ca(t, &ca);
     const struct texts urls = list_voters(t);
     for (size_t k = 0; k < urls.n; k++) {
-        uint64_t deadline_ns = blocking_deadline(ASK_MS);
+        uint64_t deadline_ns = deadline_for(urls.v[k]);
         while (rc == RC_OK && blocking_now_ns() < deadline_ns &&
                is_behind(t, &ca, fetch_metrics(t, urls.v[k], deadline_ns)))
             rc = calls_pause(&t->a->loop, blocking_deadline(POLL_MS));
