@@ -66,7 +66,11 @@ def drop(site: Site, host: str, match: str) -> None:
 def star(scratch: Scratch, ssh: bool) -> None:
     site = build(scratch, STAR, ssh, app="a")
     add_client(site)
+    site.sh("app", "nft 'add table sent; add chain sent out { type filter hook output priority 0; }; "
+                   "add rule sent out ip daddr 192.168.1.10 counter; add rule sent out udp dport 53 counter'")
     is_healthy(site, STAR, [["one"]])
+    counters = site.sh("app", "nft list table sent")
+    same(counters.count("counter packets 0 "), 2, "no packets to the LAN address or to DNS:\n" + counters)
     has(site.run("app", "moat doctor")[1], "one is a single point of failure", "moat join --address",
         "a rollback of one stops the cluster")
     shown = page(site, "app")
