@@ -38,6 +38,7 @@ static bool append_setup_command(struct buf *out, const struct program *p)
         {"invitation", FIELD_TEXT, offsetof(struct plan, invitation)},
         {"address", FIELD_TEXT, offsetof(struct plan, address)},
         {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
+        {"outbound", FIELD_BOOL, offsetof(struct plan, outbound)},
         {NULL}};
     const char *named = program_config_file(p);
     AUTO(mem_free_at) char *config = *named ? origin_path(&p->origin, named) : NULL;

@@ -346,7 +346,7 @@ static bool begin_answer(struct visit *v, struct message_answer *out)
 {
     struct turn *t = v->s;
     const struct invitation *i = v->i;
-    *out = (struct message_answer){.initial_cluster = ""};
+    *out = (struct message_answer){.admits_outbound = true, .initial_cluster = ""};
     if (i->state == INVITATION_OPEN) {
         out->request = i->refused;
         out->state = ANSWER_REFUSED;

@@ -2,7 +2,6 @@
  * from /metrics, because a member keeps its lists when the published keys are deleted. */
 #include "core/x509/crl.h"
 #include "etcd/client/outbound_route.h"
-#include "net/fetch/get.h"
 #include "setup/attendant/inner.h"
 #include "wire/mailbox.h"
 
@@ -27,20 +26,6 @@ static struct texts list_voters(struct turn *t)
 static uint64_t deadline_for(const char *url)
 {
     return blocking_deadline(outbound_route_timeout_ms(slice_str(url), ASK_MS));
-}
-
-/* Returns "" if the voter does not answer. */
-static const char *fetch_metrics(struct turn *t, const char *url, uint64_t deadline_ns)
-{
-    AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
-    AUTO(buf_fini) struct buf page = {0};
-    struct err ignored = {0};
-    const struct tls_options files = identity_options(&t->a->identity);
-    const struct fetch_get_options get = {"/metrics", .tls = tls_new(&files, &ignored)};
-    fetch_endpoint_parse(slice_str(url), &at);
-    (void)!fetch_get(&t->a->loop, &at, &get, deadline_ns, &page, &ignored);
-    tls_destroy(get.tls);
-    return arena_string(&t->calls.arena, buf_slice(&page));
 }
 
 /* A page that does not mention the CA counts as agreeing with it. */
@@ -71,7 +56,7 @@ bool crl_numbers_are_known(struct turn *t)
 {
     const struct texts urls = list_voters(t);
     for (size_t k = 0; k < urls.n; k++) {
-        const char *page = fetch_metrics(t, urls.v[k], deadline_for(urls.v[k]));
+        const char *page = members_fetch_metrics(t, urls.v[k], deadline_for(urls.v[k]));
         AUTO(ca_close) struct ca_dir ca;
         enum rc rc = turn_read_ca(t, &ca);
         for (size_t i = 0; i < ca.cas_n && rc == RC_OK; i++)
@@ -97,7 +82,7 @@ enum rc crl_numbers_await(struct turn *t)
     for (size_t k = 0; k < urls.n; k++) {
         uint64_t deadline_ns = deadline_for(urls.v[k]);
         while (rc == RC_OK && blocking_now_ns() < deadline_ns &&
-               is_behind(t, &ca, fetch_metrics(t, urls.v[k], deadline_ns)))
+               is_behind(t, &ca, members_fetch_metrics(t, urls.v[k], deadline_ns)))
             rc = calls_pause(&t->a->loop, blocking_deadline(POLL_MS));
     }
     return rc;

@@ -124,6 +124,8 @@ const struct pb_member *members_with_url(const struct turn *t, const char *peer_
 MUST_USE enum rc members_is_connected(struct turn *t, uint64_t id, bool *out);
 /* List the peer hosts of the running members, without the member with this ID. */
 MUST_USE enum rc members_list_running(struct turn *t, uint64_t except, struct texts *out);
+/* Return the page /metrics at a client URL, or "" if the member does not answer. */
+const char *members_fetch_metrics(struct turn *t, const char *url, uint64_t deadline_ns);
 /* Return the refusal for a newcomer to which the cluster has no connection. */
 const char *members_explain_unreachable(struct turn *t, const struct invitation *i);
 const char *members_initial_cluster(struct turn *t, const struct invitation *newcomer);

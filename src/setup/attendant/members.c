@@ -1,5 +1,6 @@
 /* members - adds, watches, promotes and removes the members that invitations bring. */
 #include "core/text/outbound.h"
+#include "net/fetch/get.h"
 #include "setup/attendant/inner.h"
 #include "setup/authority/member_url.h"
 #include "wire/mailbox.h"
@@ -14,7 +15,9 @@
 #define POLL_MS             250u
 #define LINK_ERROR_MAX      125 /* bytes of a connection's error that are quoted */
 
-#define MARK_PREFIX MAILBOX_PREFIX "learner/"
+#define FIRST_OUTBOUND_RELEASE "0.6"
+#define UPGRADE_NEEDED         "upgrade that member" /* in a server's refusal */
+#define MARK_PREFIX            MAILBOX_PREFIX "learner/"
 
 const struct pb_member *members_with_id(const struct turn *t, uint64_t id)
 {
@@ -96,6 +99,19 @@ enum rc members_list_running(struct turn *t, uint64_t except, struct texts *out)
             texts_add(out, arena, peer.name);
     }
     return calls_explain(&t->calls, rc, "ask which members are connected", t->err);
+}
+
+const char *members_fetch_metrics(struct turn *t, const char *url, uint64_t deadline_ns)
+{
+    AUTO(fetch_endpoint_fini) struct fetch_endpoint at = {0};
+    AUTO(buf_fini) struct buf page = {0};
+    struct err ignored = {0};
+    const struct tls_options files = identity_options(&t->a->identity);
+    const struct fetch_get_options get = {"/metrics", .tls = tls_new(&files, &ignored)};
+    fetch_endpoint_parse(slice_str(url), &at);
+    (void)!fetch_get(&t->a->loop, &at, &get, deadline_ns, &page, &ignored);
+    tls_destroy(get.tls);
+    return arena_string(&t->calls.arena, buf_slice(&page));
 }
 
 static const char *find_link_error(struct turn *t, uint64_t id)
@@ -199,6 +215,29 @@ static const char *explain_refused_add(struct turn *t)
                            : "");
 }
 
+/* The member that answers checks the other members' releases, unless its own is older. */
+static enum rc check_release(struct turn *t, const char **refusal)
+{
+    static const char series[] = "\nmoat_info{version=\"";
+    struct arena *arena = &t->calls.arena;
+    const struct pb_member *m =
+        t->members.header ? members_with_id(t, t->members.header->member_id) : NULL;
+    if (!m || m->client_urls_n == 0)
+        return RC_OK;
+    const char *at = strstr(members_fetch_metrics(t, arena_string(arena, m->client_urls[0]),
+                                                  blocking_deadline(CALLS_TIMEOUT_MS)),
+                            series);
+    const char *release =
+        at ? arena_string(arena, slice_before(slice_str(at + strlen(series)), '"')) : NULL;
+    if (!release || strverscmp(release, FIRST_OUTBOUND_RELEASE) >= 0)
+        return RC_OK;
+    *refusal = turn_printf(t,
+                           "the cluster cannot add an outbound member, because the member %s runs "
+                           "moat %s: upgrade all members, and run `moat join` again",
+                           arena_string(arena, m->name), release);
+    return RC_VERSION;
+}
+
 static enum rc add(struct turn *t, const struct invitation *i, const char **waits_for)
 {
     struct slice url = slice_str(i->request.peer_url);
@@ -209,10 +248,13 @@ static enum rc add(struct turn *t, const struct invitation *i, const char **wait
         *waits_for = turn_printf(t, "%s must start first", starting->request.name);
         return RC_AGAIN;
     }
-    enum rc rc = calls_run(&t->calls, METHOD_MEMBER_ADD, &r, NULL);
+    enum rc rc = outbound_is_url(url) ? check_release(t, waits_for) : RC_OK;
+    if (rc != RC_OK)
+        return rc;
+    rc = calls_run(&t->calls, METHOD_MEMBER_ADD, &r, NULL);
     if (rc == RC_INVALID) {
         *waits_for = explain_refused_add(t);
-        return outbound_is_url(url) && strstr(*waits_for, "outbound") ? RC_VERSION : RC_AGAIN;
+        return outbound_is_url(url) && strstr(*waits_for, UPGRADE_NEEDED) ? RC_VERSION : RC_AGAIN;
     }
     return rc == RC_OK ? turn_list_members(t)
                        : calls_explain(&t->calls, rc, "add a member", t->err);

@@ -156,6 +156,9 @@ static enum rc grant(struct turn *t, const char *member, const struct request *r
     if (rc == RC_OK)
         rc = member_url_parse(r->subject, &peer, t->err);
     if (rc == RC_OK)
+        rc = grant_check_urls(member, r->subject, text_is_set(r->lan_url) ? r->lan_url : r->subject,
+                              "", t->err);
+    if (rc == RC_OK)
         rc = turn_open_ca(t, &ca);
     if (rc == RC_OK)
         rc = issuers_check_peer_url(&ca, r->subject, t->err);
@@ -166,7 +169,8 @@ static enum rc grant(struct turn *t, const char *member, const struct request *r
                    (struct grant){.member = member,
                                   .issuer_key = key,
                                   .peer_url = r->subject,
-                                  .ssh_host = r->ssh_host},
+                                  .ssh_host = r->ssh_host,
+                                  .lan_url = r->lan_url},
                    out);
     ca_close(&ca);
     pki_key_free(key);

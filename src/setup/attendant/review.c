@@ -167,7 +167,7 @@ static enum rc check_ssh_host(struct ca_dir *ca, const struct message_request *r
 {
     if (*r->ssh_host)
         return forwarding_check_host(ca, r->name, r->peer_url, r->ssh_host, refusal);
-    if (!route_read(ca->dir, &ca->arena).active)
+    if (!route_read(ca->dir, &ca->arena).active || outbound_is_url(slice_str(r->peer_url)))
         return RC_OK;
     return err_set(refusal, RC_INVALID,
                    "the members of this cluster connect through SSH: install moat 0.5.0 or later, "

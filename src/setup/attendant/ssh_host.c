@@ -3,6 +3,7 @@
 #include "core/base/fd.h"
 #include "core/base/secret.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "pki/ca/machines.h"
 #include "pki/doctor/dial.h"
 #include "setup/attendant/inner.h"
@@ -154,7 +155,8 @@ static enum rc update(struct turn *t, struct ca_dir *ca, const char *member,
      * on that connection, so only the other voter may finish the move. */
     change.activates = r->activate && lists_all_members(t, &route) && !is_adding_member(t) &&
                        !(r->local && count_voters(t) == 2);
-    if (rc == RC_OK && change.activates && !route.active && !r->local)
+    if (rc == RC_OK && change.activates && !route.active && !r->local &&
+        !outbound_is_host(slice_str(peer.name)))
         rc = try_last_member(t, ca, &route, r->subject);
     if (rc == RC_OK && change.activates && !route.active)
         rc = cancel_member_tokens(t);

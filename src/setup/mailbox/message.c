@@ -34,6 +34,7 @@ static const struct field answer_fields[] = {
     {"note", FIELD_TEXT, ANSWER(note)},
     {"name_taken", FIELD_BOOL, ANSWER(name_taken)},
     {"address_taken", FIELD_BOOL, ANSWER(address_taken)},
+    {"admits_outbound", FIELD_BOOL, ANSWER(admits_outbound)},
     {"callers", FIELD_TEXTS, ANSWER(callers)},
     {"user", FIELD_TEXT, ANSWER(user)},
     {"endpoints", FIELD_TEXTS, ANSWER(endpoints)},

@@ -43,11 +43,12 @@ enum answer_state {
 
 /* The fields from `user` on are set once the request is granted. Unused strings are "". */
 struct message_answer {
-    const char *request; /* the ID of the request that is answered (message_id) */
-    unsigned state;      /* enum answer_state */
-    const char *note;    /* a sentence about the state; for a refusal, the cause and what to do */
-    bool name_taken;     /* the request was refused only because of the member's name */
-    bool address_taken;  /* the request was refused because a running member has the address */
+    const char *request;  /* the ID of the request that is answered (message_id) */
+    unsigned state;       /* enum answer_state */
+    const char *note;     /* a sentence about the state; for a refusal, the cause and what to do */
+    bool name_taken;      /* the request was refused only because of the member's name */
+    bool address_taken;   /* the request was refused because a running member has the address */
+    bool admits_outbound; /* false from an attendant before 0.6 */
     const char *user;
     const char *client_cert; /* the client directory's cert.pem */
     const char *servers;     /* servers.pem */
@@ -63,8 +64,7 @@ struct message_answer {
     const char *members_crl; /* members-crl.pem */
     /* The value for initial-cluster, with the newcomer. It is current as of this answer. */
     const char *initial_cluster;
-    /* The peer hosts of the running members, which connect to the newcomer. An attendant that
-     * admits no outbound member sends none. */
+    /* The peer hosts of the running members, which connect to the newcomer. */
     struct texts callers;
     /* Changes if the member was removed and added again; data of the earlier ID is then useless. */
     uint64_t member_id;

@@ -27,6 +27,7 @@ static const struct field request_fields[] = {
     {"csr", FIELD_TEXT, REQUEST(csr)},
     {"seen", FIELD_NUMBER, REQUEST(seen)},
     {"ssh_host", FIELD_TEXT, REQUEST(ssh_host)},
+    {"lan_url", FIELD_TEXT, REQUEST(lan_url)},
     {"activate", FIELD_BOOL, REQUEST(activate)},
     {"local", FIELD_BOOL, REQUEST(local)},
     {"cluster", FIELD_TEXT, REQUEST(cluster)},

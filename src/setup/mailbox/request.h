@@ -36,6 +36,7 @@ struct request {
     const char *csr;      /* for a move's issuer; "" ends the move */
     int64_t seen;         /* sentences of the invitation's history that the client has */
     const char *ssh_host; /* as in struct message_request */
+    const char *lan_url;  /* for a move to an outbound member's name; as in struct grant */
     bool activate;        /* the member has reached all members through SSH */
     bool local;           /* the member is on the CA's machine */
     /* request_send sets the following fields. */

@@ -6,6 +6,7 @@
 #include "core/os/atomic_file.h"
 #include "core/text/host_url.h"
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 #include "core/text/yaml.h"
 #include "etcd/conf/conf.h"
 #include "setup/node/host.h"
@@ -258,6 +259,8 @@ static const char *move_line(struct node *n, const char *key, const char *line,
     int64_t port = strstr(key, "client") ? old->client_port : old->peer_port;
     if (strcmp(key, "feature-gates") == 0 && (!binds_source(next) || !binds_source(&n->plan)))
         return replace(n->s, line, gates[!binds_source(next)], gates[binds_source(next)]);
+    if (strcmp(key, "advertise-client-urls") == 0)
+        return replace(n->s, line, plan_client_urls(n->s, old), plan_client_urls(n->s, next));
     if (strstr(key, "advertise-") || strcmp(key, "initial-cluster") == 0)
         return replace(n->s, line, plan_url(n->s, old, port), plan_url(n->s, next, port));
     if (!slice_has_prefix(slice_str(key), SLICE_LIT("listen-")))
@@ -266,6 +269,20 @@ static const char *move_line(struct node *n, const char *key, const char *line,
         return replace(n->s, line, listen_urls(n, old, port), listen_urls(n, next, port));
     (void)plan_listen_hosts(next, hosts);
     return replace(n->s, line, url_host(n->s, old->address), url_host(n->s, hosts[0]));
+}
+
+/* Return the host of the URL that follows an outbound member's name in its client URLs, or NULL. */
+static const char *find_lan_address(struct node *n)
+{
+    struct setup *s = n->s;
+    struct slice urls =
+        slice_str(config_read_setting(s, n->places.config, "advertise-client-urls"));
+    struct host_url url;
+    (void)slice_take_until(&urls, ',');
+    const char *second = arena_string(&s->arena, slice_before(urls, ','));
+    return host_url_parse(second, &s->arena, &url, NULL) == RC_OK
+               ? setup_text(s, "%s", url.addr.name)
+               : NULL;
 }
 
 /* The old address comes from the file, because an interrupted move has already changed the plan. */
@@ -286,11 +303,19 @@ enum rc config_move(struct node *n, const struct plan *next, struct buf *out)
             &s->err, RC_INVALID,
             "cannot move the member, because %s lacks this line: initial-advertise-peer-urls: %s",
             n->places.config, plan_url(s, &n->plan, next->peer_port));
-    const struct plan old = {.address = url.addr.name,
+    const bool was_outbound = outbound_is_host(slice_str(url.addr.name));
+    const struct plan old = {.name = next->name,
+                             .outbound = was_outbound,
+                             .address = was_outbound ? find_lan_address(n) : url.addr.name,
                              .client_port = next->client_port,
                              .peer_port = next->peer_port,
                              .ssh_url = ""};
     const char *key = "";
+    if (!old.address || (was_outbound && !strstr(text, plan_client_urls(s, &old))))
+        return err_set(
+            &s->err, RC_INVALID,
+            "cannot move the member, because %s lacks this line: advertise-client-urls: %s",
+            n->places.config, plan_client_urls(s, &n->plan));
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         const char *line = arena_string(&s->arena, slice_take_until(&rest, '\n'));
         if (!strchr(" -#", *line))

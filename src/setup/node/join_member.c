@@ -18,6 +18,10 @@
 #define REQUESTS_MAX 20 /* with other names or ports, because other newcomers took them */
 #define STARTS_MAX   10 /* with a newer list of members, because other newcomers were added */
 
+#define UPGRADE_ADVICE                                                                             \
+    "upgrade moat where the CA is and on all members, because the CA's release admits no "         \
+    "outbound member."
+
 struct member_join {
     struct joining *j;
     struct setup *s;
@@ -42,6 +46,15 @@ static enum rc connect_to_cluster(struct member_join *c)
                                  c->s->options.ssh_hostkey);
 }
 
+static enum rc prepare_sshd(struct member_join *c)
+{
+    enum rc rc = node_ssh_prepare(&c->n, &c->n.plan, &c->ssh_host);
+    if (!c->n.lacks_sshd || !c->n.plan.outbound)
+        return rc;
+    setup_forget(c->s);
+    return RC_OK;
+}
+
 static enum rc send_request(struct member_join *c)
 {
     struct node *n = &c->n;
@@ -49,7 +62,7 @@ static enum rc send_request(struct member_join *c)
     if (rc == RC_OK)
         rc = node_ssh_expect(n, c->j->token.ssh_authorities);
     if (rc == RC_OK && !c->ssh_host)
-        rc = node_ssh_prepare(n, &n->plan, &c->ssh_host);
+        rc = prepare_sshd(c);
     if (rc != RC_OK)
         return rc;
     c->callers = join_outbound_prepare(c->j, n, c->ssh_host);
@@ -101,10 +114,8 @@ static void advise_network(struct member_join *c, const char *members)
     }
     setup_advise(s, "The server must be able to connect to the members' %s ports: %s",
                  c->n.plan.ssh ? "SSH" : "peer", members);
-    if (c->answered && c->answer.callers.n == 0)
-        setup_advise(s,
-                     "If this machine is behind NAT, first upgrade moat on the members and where "
-                     "the CA is, because their older release admits no outbound member.");
+    if (c->answered && !c->answer.admits_outbound)
+        setup_advise(s, "If this machine is behind NAT, " UPGRADE_ADVICE);
 }
 
 /* At its first start, the server requires that initial-cluster lists exactly the members. */
@@ -310,6 +321,10 @@ static enum rc request_address_or_name(struct member_join *c)
     }
     /* The operator may open the firewall before repeating the command. */
     if (rc == RC_INVALID && n->plan.outbound && c->answer.state == ANSWER_REFUSED) {
+        if (!c->answer.admits_outbound)
+            setup_advise(c->s, "To join from this machine, " UPGRADE_ADVICE);
+        setup_advise(c->s, "If the members can connect to this machine, add: --address %s",
+                     n->plan.address);
         n->plan.outbound = false;
         (void)!node_save(n);
     }

@@ -72,18 +72,6 @@ enum rc join_outbound_fall_back(struct node *n, const char *cause)
 
 /* ---- The explanation ---- */
 
-static const char *describe_ports(struct node *n)
-{
-    const struct plan *p = &n->plan;
-    const struct route route = node_ssh_route(n);
-    struct route_host h;
-    if (!p->ssh)
-        return setup_text(n->s, "TCP ports %d and %d", (int)p->client_port, (int)p->peer_port);
-    if (route_find_host(&route, plan_peer_host(n->s, p), &n->s->arena, &h))
-        return setup_text(n->s, "TCP port %u", h.port);
-    return "the SSH port";
-}
-
 /* Equal subnets do not show that two members share a LAN, and their link may not be up yet. */
 static void explain_layout(struct setup *s, const struct pb_member_list_response *members)
 {
@@ -114,9 +102,12 @@ void join_outbound_explain(struct node *n, const struct pb_member_list_response 
     const char *command = plan_start_command(s, p, n->places.dir);
     setup_say("%s is an outbound member: it opens all connections to the other sites itself, "
               "because they cannot reach %s at %s. That is normal behind NAT.",
-              p->name, describe_ports(n), p->address);
-    setup_say("If a firewall blocks that by mistake, open it, and run: %s --address %s", command,
-              p->address);
+              p->name, node_describe_ports(n), p->address);
+    setup_say("If a firewall%s blocks that by mistake, correct it, and run: %s --address %s",
+              n->lacks_sshd ? " or the missing sshd" : "", command, p->address);
+    if (n->lacks_sshd)
+        setup_say("To let outbound members on this LAN connect, start sshd, and run: %s --ssh",
+                  command);
     setup_say("If a router can forward it to this machine, run: %s --address PUBLIC_ADDRESS "
               "--behind-nat",
               command);

@@ -4,6 +4,7 @@
 #include "setup/attendant/attendant.h"
 #include "setup/node/config.h"
 #include "setup/node/host.h"
+#include "setup/node/join_outbound.h"
 #include "setup/node/leave_marker.h"
 #include "setup/node/locate.h"
 #include "setup/node/preflight.h"
@@ -319,6 +320,19 @@ static enum rc decide(struct planning *c)
     return rc;
 }
 
+/* An outbound member needs sshd only for the links to other outbound members on its LAN. */
+static enum rc check_sshd(struct planning *c)
+{
+    struct plan *p = &c->n->plan;
+    enum rc rc = node_ssh_check(c->n, p);
+    if (!c->n->lacks_sshd || (!p->outbound && !join_outbound_is_allowed(c->j, p)))
+        return rc;
+    setup_forget(c->s);
+    setup_say("sshd is not running on this machine, so %s joins as an outbound member.", p->name);
+    p->outbound = true;
+    return RC_OK;
+}
+
 /* Leaves the new plan in the node, but does not store it. */
 static enum rc check(struct planning *c)
 {
@@ -340,7 +354,7 @@ static enum rc check(struct planning *c)
         return rc;
     if (plan.client_port == 0 || plan.peer_port == 0)
         choose_ports(c, &n->plan);
-    rc = node_ssh_check(n, &n->plan); /* without root, other ports would not help */
+    rc = check_sshd(c); /* without root, other ports would not help */
     if (rc == RC_OK)
         rc = preflight_check_ports(n);
     return rc == RC_OK ? preflight_check_takeover(n, &c->decision) : rc;

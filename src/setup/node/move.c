@@ -2,7 +2,9 @@
 
 #include "core/base/ip.h"
 #include "core/base/secret.h"
+#include "core/base/text.h"
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "pki/ca/owner.h"
 #include "server/datadir/recover.h"
 #include "setup/attendant/reissue.h"
@@ -32,7 +34,8 @@ struct move {
     struct connection c;  /* to the other voters, or to the running server of the only voter */
     struct pb_member_list_response list;
     struct pb_member self;
-    bool alone; /* no other member votes */
+    bool alone;        /* no other member votes */
+    bool is_unreached; /* the other members have not connected to the new address */
     struct url_list others;
     struct buf key, config;
     const char *issuer_cert, *server_cert, *route, *ssh_host;
@@ -76,9 +79,19 @@ static void add_others(struct move *m, const struct slice *urls, size_t n)
 {
     const char *own = plan_url(m->s, &m->n->plan, m->next.client_port);
     for (size_t i = 0; i < n && m->others.n + 1 < PROFILE_ENDPOINTS_MAX; i++)
-        if (!slice_is(urls[i], own) && !endpoints_contain(m->others.v, m->others.n, urls[i]) &&
+        if (!slice_is(urls[i], own) && !slice_is(urls[i], m->client.settings.outbound_url) &&
+            !outbound_is_url(urls[i]) && !endpoints_contain(m->others.v, m->others.n, urls[i]) &&
             !endpoints_contain(m->self.client_urls, m->self.client_urls_n, urls[i]))
             m->others.v[m->others.n++] = slice_str(arena_string(&m->s->arena, urls[i]));
+}
+
+static void add_voters(struct move *m, bool outbound)
+{
+    for (size_t i = 0; i < m->list.members_n; i++) {
+        const struct pb_member *one = &m->list.members[i];
+        if (!one->is_learner && outbound_in_urls(one->peer_urls, one->peer_urls_n) == outbound)
+            add_others(m, one->client_urls, one->client_urls_n);
+    }
 }
 
 static void report_store(const char *const *args, struct buf *out)
@@ -116,9 +129,9 @@ static enum rc find_cluster(struct move *m)
     m->others = (struct url_list){arena_alloc(&m->s->arena, PROFILE_ENDPOINTS_MAX * sizeof(*url))};
     if (m->alone)
         return RC_OK;
-    for (size_t i = 0; i < m->list.members_n; i++)
-        if (!m->list.members[i].is_learner)
-            add_others(m, m->list.members[i].client_urls, m->list.members[i].client_urls_n);
+    add_voters(m, false);
+    if (m->others.n == 0) /* an outbound member's LAN address may lead to a stranger */
+        add_voters(m, true);
     add_others(m, m->client.settings.endpoints, m->client.settings.endpoints_n);
     enum rc rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
     if (renew_explain(&m->client, m->c.calls.lost.text, NULL) != RC_OK ||
@@ -228,7 +241,8 @@ static enum rc ask_ca(struct move *m, const char *csr)
 {
     struct setup *s = m->s;
     const struct request r = {REQUEST_MOVE, .subject = plan_url(s, &m->next, m->next.peer_port),
-                              .csr = csr, .ssh_host = m->ssh_host};
+                              .csr = csr, .ssh_host = m->ssh_host,
+                              .lan_url = m->next.outbound ? plan_address_url(s, &m->next) : NULL};
     const char *alone = m->alone ? plan_url(s, &m->next, m->next.client_port) : NULL;
     struct request_answer a = {0};
     enum rc rc =
@@ -303,7 +317,7 @@ static enum rc switch_address(void *arg)
 static enum rc start(void *arg)
 {
     struct move *m = arg;
-    struct slice url = slice_str(plan_url(m->s, &m->next, m->next.client_port));
+    struct slice url = slice_str(plan_address_url(m->s, &m->next));
     enum rc rc = node_server_start(m->n);
     if (rc == RC_OK)
         rc = find_cluster(m);
@@ -316,6 +330,12 @@ static enum rc start(void *arg)
             return RC_OK;
         setup_sleep_ms(NODE_POLL_MS);
     }
+    m->is_unreached = rc == RC_OK;
+    if (m->next.outbound)
+        return err_set(
+            &m->s->err, rc == RC_OK ? RC_TIMEOUT : rc,
+            "%s cannot connect to the other members: check its network, and then run: %s",
+            m->next.name, plan_start_command(m->s, &m->next, m->n->places.dir));
     return err_set(&m->s->err, rc == RC_OK ? RC_TIMEOUT : rc,
                    "the other members cannot connect to %s: make that port reachable and repeat "
                    "the command, or repeat it with another --address",
@@ -339,6 +359,9 @@ static enum rc update_client(struct move *m, const struct profile *p)
 {
     const char *route = current_route(m).pem;
     enum rc rc = route ? profile_set_route(p->dir, slice_str(route), &m->s->err) : RC_OK;
+    const char *own = m->next.outbound ? plan_url(m->s, &m->next, m->next.client_port) : "";
+    if (rc == RC_OK && strcmp(own, p->settings.outbound_url) != 0)
+        rc = profile_set_outbound_url(p->dir, own, &m->s->err);
     return rc == RC_OK ? profile_set_endpoints(p, m->others.v, m->others.n, &m->s->err) : rc;
 }
 
@@ -363,8 +386,10 @@ static enum rc update_clients(void *arg)
 static enum rc revoke_old_issuer(void *arg)
 {
     struct move *m = arg;
-    const char *url = plan_url(m->s, &m->next, m->next.client_port);
+    const char *url = plan_client_urls(m->s, &m->next);
     const bool published = ask_ca(m, "") == RC_OK;
+    const bool was_outbound = text_is_set(m->next.returns_to);
+    m->n->plan.returns_to = "";
     if (published)
         setup_say("%s has moved to %s, and its old issuer is revoked.", m->next.name, url);
     else
@@ -372,8 +397,12 @@ static enum rc revoke_old_issuer(void *arg)
                   "attendant reaches the cluster: %s",
                   m->next.name, url, m->s->err.text);
     setup_forget(m->s);
-    setup_say(
-        "If a script or container has the old --address, change it, or the member moves back.");
+    if (was_outbound)
+        setup_say("%s is %s an outbound member.", m->next.name,
+                  m->next.outbound ? "again" : "no longer");
+    else
+        setup_say(
+            "If a script or container has the old --address, change it, or the member moves back.");
     if (m->alone && m->client.routed && !published)
         setup_say("Before you run the following command, wait until moat-ca.service or `moat pki "
                   "attend` has reached the cluster. Run the command on this machine too.");
@@ -391,6 +420,45 @@ static const struct node_step steps[] = {
 };
 static const struct operation operation = {"move", steps};
 
+/* No flag asks for an outbound member, so the operator could not undo the failed move. */
+static enum rc return_to_outbound(struct move *m)
+{
+    struct node *n = m->n;
+    struct setup *s = m->s;
+    const struct plan tried = n->plan;
+    const char *ports = node_describe_ports(n);
+    setup_forget(s);
+    setup_say("The other members have not connected, so %s becomes an outbound member again.",
+              tried.name);
+    n->plan.finished = "";
+    m->next = n->plan;
+    m->next.outbound = true;
+    m->next.behind_nat = false;
+    m->next.address = tried.returns_to;
+    buf_clear(&m->key);
+    buf_clear(&m->config);
+    enum rc rc = service_stop(&n->server);
+    if (rc == RC_OK)
+        rc = steps_run(n, &operation, m);
+    if (rc != RC_OK)
+        return rc;
+    return err_set(&s->err, RC_TIMEOUT,
+                   "%s is still an outbound member, because the other members cannot connect to %s "
+                   "at %s: correct the firewall or the router's forwarding, and repeat the command",
+                   tried.name, ports, tried.address);
+}
+
+/* A new address of this machine also replaces the LAN address, which DHCP may have changed. */
+static void note_return(struct move *m)
+{
+    const struct plan *from = &m->n->plan;
+    if (m->next.outbound || (!from->outbound && !text_is_set(from->returns_to)))
+        return;
+    const char *to = m->next.address;
+    const bool is_own = ip_is_address(to) && host_is_own(to) && !host_is_loopback(to);
+    m->next.returns_to = is_own ? to : from->outbound ? from->address : from->returns_to;
+}
+
 enum rc move_if_wanted(struct node *n,
                        enum rc (*read_passphrase)(struct setup *, bool, struct buf *),
                        struct buf *passphrase)
@@ -401,7 +469,7 @@ enum rc move_if_wanted(struct node *n,
     if (!move_is_possible(node_read_state(n)))
         return RC_OK;
     enum rc rc = plan_apply_flags(s, &m.next);
-    bool differs = strcmp(m.next.address, p->address) != 0;
+    bool differs = strcmp(plan_peer_host(s, &m.next), plan_peer_host(s, p)) != 0;
     /* Behind NAT, every start would wait for the answer. */
     if (rc == RC_OK && !p->behind_nat && !p->outbound)
         rc = locate_check_not_copy(n, locate_member(n, p->member_id, false));
@@ -411,6 +479,8 @@ enum rc move_if_wanted(struct node *n,
         return rc;
     struct plan moved = *p;
     moved.address = m.next.address;
+    moved.outbound = m.next.outbound;
+    note_return(&m);
     rc = plan_check_flags(s, n->places.config, &moved);
     if (rc == RC_OK)
         rc = preflight_require_data(n);
@@ -432,6 +502,8 @@ enum rc move_if_wanted(struct node *n,
         p->finished = m.next.finished = "";
     if (rc == RC_OK)
         rc = steps_run(n, &operation, &m);
+    if (m.is_unreached && !m.alone && !p->outbound && text_is_set(p->returns_to))
+        rc = return_to_outbound(&m);
     connect_close(&m.c);
     attendant_free(m.ca);
     profile_fini(&m.client);

@@ -20,6 +20,7 @@ struct node {
     struct service server;
     const char *created; /* the outermost directory of `dir` that this command created, or NULL */
     bool stopped_server; /* a check has stopped the service, which was running */
+    bool lacks_sshd;     /* node_ssh_check or node_ssh_prepare has failed because no sshd runs */
     int lock;
     struct plan plan;
     const struct operation *operation; /* these two belong to steps_run */

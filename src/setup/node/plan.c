@@ -31,6 +31,7 @@ static const struct field plan_fields[] = {
     {"peer_port", FIELD_NUMBER, offsetof(struct plan, peer_port)},
     {"behind_nat", FIELD_BOOL, offsetof(struct plan, behind_nat)},
     {"outbound", FIELD_BOOL, offsetof(struct plan, outbound)},
+    {"returns_to", FIELD_TEXT, offsetof(struct plan, returns_to)},
     {"ssh", FIELD_BOOL, offsetof(struct plan, ssh)},
     {"ssh_port", FIELD_NUMBER, offsetof(struct plan, ssh_port)},
     {"ssh_url", FIELD_TEXT, offsetof(struct plan, ssh_url)},

@@ -25,7 +25,10 @@ struct plan {               /* no string of a loaded plan is NULL */
     int64_t client_port;
     int64_t peer_port;
     bool behind_nat;
-    bool outbound;    /* see core/text/outbound.h */
+    bool outbound; /* see core/text/outbound.h */
+    /* While an outbound member is becoming reachable: the LAN address to which it returns if the
+     * other members cannot connect. Otherwise NULL or "". */
+    const char *returns_to;
     bool ssh;         /* this machine's sshd forwards to the member */
     int64_t ssh_port; /* 0 unless it was given */
     const char *ssh_url;

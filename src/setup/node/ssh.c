@@ -32,7 +32,9 @@ enum rc node_ssh_check(struct node *n, const struct plan *p)
             err, RC_INVALID,
             "a member with --ssh-url, --ssh-id or --ssh-hostkey cannot also use --ssh, with which "
             "moat manages the SSH account and keys itself: use only one of the two ways");
-    return p->ssh ? sshd_check(&sshd, err) : RC_OK;
+    enum rc rc = p->ssh ? sshd_check(&sshd, err) : RC_OK;
+    n->lacks_sshd = sshd.absent;
+    return rc;
 }
 
 enum rc node_ssh_prepare(struct node *n, const struct plan *p, const char **ssh_host)
@@ -40,6 +42,7 @@ enum rc node_ssh_prepare(struct node *n, const struct plan *p, const char **ssh_
     struct sshd_setup sshd = describe(n, p);
     enum rc rc = p->ssh ? sshd_prepare(&sshd, &n->s->err) : RC_OK;
     n->s->changed |= sshd.changed;
+    n->lacks_sshd = sshd.absent;
     *ssh_host =
         rc == RC_OK && p->ssh ? setup_text(n->s, "%u %s", sshd.ssh_port, sshd.host_key) : "";
     return rc;
@@ -81,6 +84,18 @@ struct route node_ssh_route(struct node *n)
     const struct route r = route_read(n->places.pki, &n->s->arena);
     account_leave(&n->account);
     return r;
+}
+
+const char *node_describe_ports(struct node *n)
+{
+    const struct plan *p = &n->plan;
+    const struct route route = node_ssh_route(n);
+    struct route_host h;
+    if (!p->ssh)
+        return setup_text(n->s, "TCP ports %d and %d", (int)p->client_port, (int)p->peer_port);
+    if (route_find_host(&route, plan_peer_host(n->s, p), &n->s->arena, &h))
+        return setup_text(n->s, "TCP port %u", h.port);
+    return "the SSH port";
 }
 
 const char *node_client_command(struct node *n, struct route r)

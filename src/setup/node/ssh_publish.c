@@ -1,6 +1,7 @@
 #include "setup/node/ssh_publish.h"
 
 #include "core/os/atomic_file.h"
+#include "core/text/outbound.h"
 #include "core/text/url_split.h"
 #include "pki/trust/route_files.h"
 #include "server/sshd/check.h"
@@ -193,7 +194,7 @@ static enum rc advance_move(struct publishing *p)
             !route_find_host(&p->route, host_of(s, m), &s->arena, &(struct route_host){0}))
             missing = setup_text(s, "%s%s%s", missing, *missing ? ", " : "",
                                  arena_string(&s->arena, m->name));
-        else if (!is_own || can_dial_self(p))
+        else if (is_own ? can_dial_self(p) : !outbound_in_urls(m->peer_urls, m->peer_urls_n))
             rc = ssh_reach_member(p->n, &p->client, m->client_urls[0], m->peer_urls[0]);
     }
     const bool activates = rc == RC_OK && !*missing;

@@ -137,6 +137,7 @@ MUST_USE enum rc profile_set_route(const char *dir, struct slice offer, struct e
 MUST_USE enum rc profile_use_route(const char *dir, bool use, struct err *err); /* sets ssh_route */
 
 MUST_USE enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err);
+MUST_USE enum rc profile_set_outbound_url(const char *dir, const char *url, struct err *err);
 MUST_USE enum rc profile_set_listen(const char *dir, const char *ports, struct err *err);
 MUST_USE enum rc profile_set_refusals(const char *dir, struct slice text, struct err *err);
 /* Append the text of profile_set_refusals, unless the SSH certificate or the route is newer. */

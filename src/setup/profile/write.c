@@ -448,15 +448,16 @@ enum rc profile_use_route(const char *dir, bool use, struct err *err)
 }
 
 /* A NULL value keeps the setting. */
-static enum rc set_route(const char *dir, const char *url, const char *config, struct err *err)
+static enum rc set_texts(const char *dir, const struct profile_settings *to, struct err *err)
 {
     AUTO(profile_fini) struct profile p = {0};
     AUTO(buf_fini) struct buf text = {0};
     AUTO(unlock_dir) struct locked_dir d = {.fd = -1};
     if (lock_dir(&d, dir, err) != RC_OK || profile_read(&p, dir, err) != RC_OK)
         return err->rc;
-    p.settings.ssh_url = url ? url : p.settings.ssh_url;
-    p.settings.tunnel = config ? config : p.settings.tunnel;
+    p.settings.ssh_url = to->ssh_url ? to->ssh_url : p.settings.ssh_url;
+    p.settings.tunnel = to->tunnel ? to->tunnel : p.settings.tunnel;
+    p.settings.outbound_url = to->outbound_url ? to->outbound_url : p.settings.outbound_url;
     profile_format(&p.settings, &text);
     return replace_files(&d, &(struct new_file){PROFILE_SETTINGS_FILE, buf_slice(&text), 0644}, 1,
                          err);
@@ -464,7 +465,12 @@ static enum rc set_route(const char *dir, const char *url, const char *config, s
 
 enum rc profile_set_ssh_url(const char *dir, const char *url, struct err *err)
 {
-    return set_route(dir, url, NULL, err);
+    return set_texts(dir, &(struct profile_settings){.ssh_url = url}, err);
+}
+
+enum rc profile_set_outbound_url(const char *dir, const char *url, struct err *err)
+{
+    return set_texts(dir, &(struct profile_settings){.outbound_url = url}, err);
 }
 
 enum rc profile_set_listen(const char *dir, const char *ports, struct err *err)
@@ -504,7 +510,7 @@ void profile_read_refusals(const char *dir, struct buf *out)
 
 enum rc profile_set_tunnel(const char *dir, const char *config, struct err *err)
 {
-    return set_route(dir, NULL, config, err);
+    return set_texts(dir, &(struct profile_settings){.tunnel = config}, err);
 }
 
 void profile_set_ca_dir(const char *dir, const char *cluster, const char *ca_dir)

@@ -236,6 +236,7 @@ static enum rc explain_absence(struct sshd_job *j)
                        opt->address);
     }
     const char *unit = unit_name(j);
+    j->opt->absent = true;
     if (unit) {
         setup_advise(&j->s, "Start sshd, and repeat the command:");
         setup_advise(&j->s, "  systemctl enable --now %s.service", unit);

@@ -25,6 +25,7 @@ struct sshd_setup {
     /* The results. sshd_prepare also sets ssh_port. */
     const char *host_key; /* "TYPE BASE64", as the running sshd presents it; Ed25519 if possible */
     bool changed;
+    bool absent;   /* the function has failed because no sshd runs on this machine */
     bool outdated; /* from sshd_verify: an earlier release wrote the files, which still work */
 };
 

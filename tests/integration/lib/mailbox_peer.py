@@ -117,7 +117,8 @@ class Newcomer:
             fields.update(name=name, peer_url=f"https://{host}:7001", client_url=f"https://{host}:7000",
                           issuer_csr=self.csrs[1])
         if bound:
-            tied = "\n".join(fields[k] for k in ("nonce", "name", "peer_url", "client_url", "issuer_csr"))
+            tied = "\n".join({**fields, **changes}[k]
+                             for k in ("nonce", "name", "peer_url", "client_url", "issuer_csr"))
             subject = "/CN=" + hashlib.sha256(tied.encode()).hexdigest()[:32]
             fields["client_csr"] = self.cluster.sh(
                 f"openssl req -new -key {self.label}-client.key -subj {subject}")
