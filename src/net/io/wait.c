@@ -46,7 +46,7 @@ static bool watch(struct io_loop *loop, int fd)
 bool io_loop_wait(struct io_loop *loop, uint64_t until_ns, int fd)
 {
     struct timer end = {.fire = on_end};
-    must(!loop->workers);
+    must(!loop->workers || fd < 0); /* only a command's loop can watch a descriptor */
     bool watched = fd >= 0 && watch(loop, fd);
     loop->wait.ready = fd >= 0 && !watched;
     if (until_ns != TIMERS_NEVER)

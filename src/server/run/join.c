@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "etcd/conf/cluster.h"
+#include "etcd/conf/peers.h"
 #include "etcd/conf/table.h"
 #include "etcd/discovery/search.h"
 #include "server/datadir/bootstrap.h"
@@ -136,7 +137,11 @@ enum rc join_ask(struct first_start *f, struct err *err)
     struct identity *id = f->id;
     AUTO(remote_members_fini) struct remote_members r = {0};
     struct err why = {0};
-    enum rc rc = remote_members_fetch(&(struct remote_members_query){conf, tls, ASK_MS}, &r, &why);
+    /* Members behind one NAT share sshd's rate limit, so one login also serves the server. */
+    const bool keeps_session = f->peer_transport->has_route && conf_peers_is_outbound(conf);
+    const struct remote_members_query query = {
+        conf, tls, ASK_MS, .loop = keeps_session ? f->peer_transport->loop : NULL};
+    enum rc rc = remote_members_fetch(&query, &r, &why);
     if (rc == RC_FOREIGN)
         return err_set(err, rc, "%s", why.text);
     if (rc == RC_TIMEOUT)

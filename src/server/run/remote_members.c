@@ -164,6 +164,11 @@ enum rc remote_members_fetch(const struct remote_members_query *query, struct re
                              struct err *why)
 {
     struct asking a = {.query = query};
+    if (query->loop) {
+        a.loop = (struct blocking_loop){
+            .io = query->loop, .timers = io_loop_env(query->loop)->timers, .stop_fd = -1};
+        return ask_all(&a, out, why);
+    }
     enum rc rc = blocking_loop_init(&a.loop, why);
     if (rc == RC_OK)
         rc = peer_route_set(a.loop.io, query->conf, why);

@@ -30,6 +30,8 @@ struct remote_members_query {
     bool (*accept)(void *arg, const struct remote_members *r);
     void *arg;
     bool complete; /* skip founders that have had no leader yet, and list only themselves */
+    /* Optional: the server's loop, which must not be running yet. Its SSH session stays open. */
+    struct io_loop *loop;
 };
 
 /* Ask the servers in turn. Returns RC_OK with the accepted answer in out, or RC_FOREIGN if one of
