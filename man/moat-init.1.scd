@@ -63,6 +63,9 @@ to run next.
 	then listens on all addresses. The NAT device must forward the member's ports without changing their numbers. This
 	machine must also be able to reach its own ports through the NAT device.
 
+	Only the first member must be reachable. The others need neither this option nor a forwarded port; see
+	*An outbound member* in *moat-join*(1).
+
 *--name* _NAME_
 	The member's name, by default derived from the host name.
 

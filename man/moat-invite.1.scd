@@ -40,7 +40,8 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 	for the loopback addresses. The new member cannot have the same name as another member or a user.
 
 *--host* _HOST_
-	Accept only a member whose peer URL has this IP address or DNS name.
+	Accept only a member whose peer URL has this IP address or DNS name. Such a member cannot join as an outbound
+	member (see *moat-join*(1)).
 
 *--replace* _NAME_
 	Remove this member now, revoke its certificates and delete its user. The new member gets the removed member's name,

@@ -38,13 +38,37 @@ The new member starts as a learner, and becomes a voter when it has caught up. A
 *--standby* stays a learner. In a new cluster, the second member stays a learner until the third has caught up.
 *moat join* does not wait for that promotion.
 
-If the cluster cannot reach the new member's peer port for 30 seconds, the cluster removes the member and revokes its
-certificates. In that case, open the peer port and repeat *moat join*, with a new token if the old one has expired.
+If the cluster has no connection to the new member for 30 seconds, the cluster removes the member and revokes its
+certificates. In that case, fix the cause and repeat *moat join*, with a new token if the old one has expired.
 
 *moat join* runs the server and stores its files in the same way as *moat-init*(1). If the data directory still holds
 the data of a removed member, *moat join* renames that directory's subdirectory _moat_ to _moat.old_.
 
 Each member also gets the user _NAME-admin_ with the role root, so that *moat ctl* works on the member's machine.
+
+## An outbound member
+
+An _outbound member_ accepts no connection from other sites, and opens all connections to them itself. Its peer URL is
+https://_NAME_.moat.invalid:2380, which moat never looks up. A name that is no DNS label in lower case is changed, and
+gets a hash. A new member becomes outbound in these cases, unless you give *--address*, *--behind-nat* or *--ssh-url*,
+or the token is from *moat invite --host*:
+
+- A running member has not connected to its peer port, or over SSH to its sshd, within 4 seconds. The wait is 13
+  seconds for a member in the same subnet, and for a replacement over SSH.
+- Its address is private, and the cluster has outbound members, but none of them has connected within 13 seconds.
+- A running member has the same peer URL, or an outbound member has the same LAN address.
+- The cluster uses SSH, and no sshd runs on this machine. Other outbound members on the LAN then cannot connect to it.
+
+*moat join* prints the cause, and which loss would stop the cluster. The cluster refuses an outbound member while a
+member or the CA's machine runs a release before 0.6.
+
+*moat join --address* _HOST_ makes an outbound member reachable. If the other members do not connect within 20 seconds,
+the member becomes outbound again, and the command fails. If _HOST_ is an IP address of this machine, it is then the
+member's new LAN address.
+
+Tokens and client directories list only the reachable members. On an outbound member's machine, the client directory
+also lists 127.0.0.1, so a new LAN address stops neither the member nor *moat ctl*. The member's certificates cover the
+LAN address with which it joined, unless that is another member's peer host.
 
 ## A client
 
@@ -115,16 +139,16 @@ change the client's private key. For renewal times, see *moat-pki*(1).
 	*--ssh-url*, its server and *moat ctl* also connect through SSH.
 
 *-w*, *--write-out* json
-	Print one JSON object, as in *moat-init*(1). If the command has replaced a client's TLS key, *replaced_machine_id*
-	has the old key's machine ID. The old key stays valid until you revoke it by passing that ID to
-	*moat pki revoke --machine*.
+	Print one JSON object, as in *moat-init*(1). For an outbound member, the field *outbound* is true; otherwise it is
+	omitted. If the command has replaced a client's TLS key, *replaced_machine_id* has the old key's machine ID. The old
+	key stays valid until you revoke it by passing that ID to *moat pki revoke --machine*.
 
 ## For a member
 
 *--address* _HOST_
 	The member's address, as in *moat-init*(1). *--address* defaults to the host that *moat invite --host* named, or
 	else to the address from which this machine reaches the cluster. If the cluster has a member on another machine, a
-	loopback *--address* is refused, unless you give *--ssh-url*.
+	loopback *--address* is refused, unless you give *--ssh-url*. With *--address*, a new member never becomes outbound.
 
 	If the member already exists with a different address, the command changes the member's address, and keeps its ID
 	and data. The member's intermediate CA for the old address is revoked. While a member changes its address, the other

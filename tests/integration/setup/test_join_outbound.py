@@ -87,14 +87,15 @@ def rate_limit(scratch):
 @both_routes("a stranger at the newcomer's address gets few connections, and no login", tier="soak")
 def stranger(scratch):
     site = lay_out(scratch, {"one": None, "two": "a"}, stranger=None)
-    site.sh("stranger", "ip address add 192.168.1.10/32 dev eth && moat init --members 1 --address 192.168.1.10")
+    site.sh("stranger", "ip address add 192.168.1.10/32 dev eth && "
+                        "moat init --members 1 --address 192.168.1.10")
     site.sh("one", "ip route add 192.168.1.10 via 10.0.0.3")
     first_member(site)
     count_connections(site, "stranger", "10.0.0.1")
     has(add_member(site, "two"), "two joins as an outbound member")
     attempts = counted(site, "stranger")
     check(0 < attempts < UFW_LIMIT, attempts)
-    check(not re.search(r"moat-forward (from )?10\.0\.0\.1 ", site.sshd["stranger"].log()), "a login was tried")
+    check(not re.search(r"moat-forward (from )?10\.0\.0\.1 ", site.sshd["stranger"].log()), "a login")
     site.sh("one", "systemctl restart moat")
     all_serve(site, "one", "two")
     same(counted(site, "stranger"), attempts, "the attempts have not ended with the fallback")
@@ -137,7 +138,7 @@ def changed_address(scratch):
 
     router = site.router("three")
     router.forward_ports("192.168.1.77", 22, 2379, 2380)
-    has(site.sh("three", f"moat join --address {router.address} --behind-nat"), "no longer an outbound member")
+    has(site.sh("three", f"moat join --address {router.address} --behind-nat"), "no longer an outbound")
     same(peer_urls(site)["three"], f"https://{router.address}:2380")
     all_serve(site, *TWO_REACHABLE)
 
@@ -230,9 +231,10 @@ def admission(scratch):
     for host in ("c.moat.invalid", "x.b.moat.invalid", "moat.invalid", "invalid"):
         has(first.request("b", host).answer("refused")["note"], "is reserved", "only b.moat.invalid")
     has(first.request("b", "b.moat.invalid").answer("refused")["note"], "needs an IP address")
-    has(cluster.lab.run("moat pki names --dir ca --san moat.invalid", "ann")[2], "reserved for outbound members")
+    has(cluster.lab.run("moat pki names --dir ca --san moat.invalid", "ann")[2], "reserved for outbound")
 
-    has(hosts(outbound(first, "b", "192.168.1.10").answer("granted")), "DNS:b.moat.invalid", "IP:192.168.1.10")
+    granted = outbound(first, "b", "192.168.1.10").answer("granted")
+    has(hosts(granted), "DNS:b.moat.invalid", "IP:192.168.1.10")
     answer = second.request("c", "192.168.1.10").answer("refused")
     has(answer["note"], "LAN address in the certificate of the outbound member b")
     same(answer["address_taken"], True)
