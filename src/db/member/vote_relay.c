@@ -44,7 +44,9 @@ enum rc vote_relay_receive(struct member *m, uint64_t from, struct slice message
             consensus_send(m->consensus, receiver, message);
         return RC_OK;
     }
-    if (member_has_left(m, sender) || !conflict_admits(m->conflict, sender))
+    /* The sender's ID is not authenticated, so only a member that needs the relay trusts it. */
+    if (!consensus_relays_votes(m->consensus) || member_has_left(m, sender) ||
+        !conflict_admits(m->conflict, sender))
         return RC_OK;
     return consensus_receive(m->consensus, sender, r.in, err);
 }

@@ -120,6 +120,11 @@ void consensus_relay_votes(struct consensus *q, bool (*can_relay)(void *arg, uin
     q->can_relay = can_relay;
 }
 
+bool consensus_relays_votes(const struct consensus *q)
+{
+    return q->can_relay;
+}
+
 static void relay(struct consensus *q, const struct raft_message *m)
 {
     for (size_t i = 0; i < q->peer_n; i++)

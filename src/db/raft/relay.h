@@ -11,5 +11,6 @@
 /* From now on, use each connected peer for which can_relay returns true. Its argument is
  * consensus_options.arg. */
 void consensus_relay_votes(struct consensus *q, bool (*can_relay)(void *arg, uint64_t peer));
+bool consensus_relays_votes(const struct consensus *q);
 
 #endif

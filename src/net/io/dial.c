@@ -41,9 +41,11 @@ struct io_dial {
     struct timer soon; /* starts the next attempt, or reports failure if no target is left */
     struct timer deadline;
     unsigned knocks;
-    int errnum;       /* errno of the last failed attempt */
-    int name_error;   /* error code of getaddrinfo */
-    bool lacks_route; /* the host is an outbound member, and the loop has no route to it */
+    int errnum; /* errno of the last failed attempt */
+    /* The caller may free opt.host and opt.port during a lookup. */
+    char *localhost_port; /* a copy of opt.port if opt.host is localhost, and otherwise NULL */
+    int name_error;       /* error code of getaddrinfo */
+    bool lacks_route;     /* the host is an outbound member, and the loop has no route to it */
 };
 
 /* ---- Cancellation and failure ---- */
@@ -61,6 +63,7 @@ static void let_go(struct io_dial *d)
     timer_stop(&d->loop->timers, &d->deadline);
     list_remove(&d->in_loop);
     free(d->targets);
+    free(d->localhost_port);
     free(d);
 }
 
@@ -291,9 +294,9 @@ static void on_found(void *arg, int error, struct addrinfo *all)
     d->lookup = NULL;
     /* If localhost does not resolve, use the loopback addresses: a minimal system may have no
      * /etc/hosts. getaddrinfo does not block if the host is NULL. */
-    if (error && error != EAI_SERVICE && io_host_is_localhost(d->opt.host))
-        error =
-            getaddrinfo(NULL, d->opt.port, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
+    if (error && error != EAI_SERVICE && d->localhost_port)
+        error = getaddrinfo(NULL, d->localhost_port, &(struct addrinfo){.ai_socktype = SOCK_STREAM},
+                            &all);
     d->name_error = error;
     if (all) {
         take_addresses(d, all);
@@ -311,6 +314,7 @@ static void resolve_targets(struct io_dial *d)
     bool here = !*d->opt.host || (d->opt.pin_localhost && io_host_is_localhost(d->opt.host));
     const char *host = d->opt.address ? d->opt.address : here ? NULL : d->opt.host;
     resolve_fn *resolve = d->opt.resolve ? d->opt.resolve : getaddrinfo;
+    d->localhost_port = io_host_is_localhost(d->opt.host) ? mem_strdup(d->opt.port) : NULL;
     if (strtoul(d->opt.port, NULL, 10) > UINT16_MAX) /* glibc would wrap it modulo 65536 */
         on_found(d, EAI_SERVICE, NULL);
     else if (!d->opt.resolve && getaddrinfo(host, d->opt.port, &hints, &all) == 0)

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "server/peer/call_back.h"
+#include "server/peer/identity.h"
 #include "server/peer/inner.h"
 #include "server/peer/ticket.h"
 
@@ -126,7 +127,9 @@ enum rc call_back_stream_open(struct peers *p, uint64_t member, struct io_dial_o
     struct ticket_request r;
     if (ticket_request_decode(request, &r) != RC_OK)
         return RC_MALFORMED;
-    if (count_streams(p, member) >= CALL_BACK_STREAMS_MAX)
+    /* A new member does not know its leader yet, which needs only the peer port. */
+    if (count_streams(p, member) >= CALL_BACK_STREAMS_MAX ||
+        (identity_is_stranger(p, member) && r.port != peers_own_port(p)))
         return RC_OK;
     struct stream *s = mem_alloc(sizeof(*s));
     const char *host = to.address ? to.address : to.host;

@@ -79,6 +79,7 @@ const char *peers_announced_urls(const struct peers *p, uint64_t id); /* NULL if
 bool peers_is_connected(const struct peers *p, uint64_t id);
 /* Return this member's peer URLs, comma-separated. The caller frees the result. */
 char *peers_own_urls(const struct peers *p);
+uint16_t peers_own_port(const struct peers *p); /* of the first of those URLs */
 /* Return true if the other member's peer URL is an outbound member's name. */
 bool peers_is_outbound(const struct peers *p, uint64_t id);
 /* Return the member whose peer URL has this host, or 0. It may be this member itself. */

@@ -85,6 +85,14 @@ void lan_report(struct peers *p, uint64_t id, enum lan_result result)
     }
 }
 
+/* SSH hides the source, but verifies the host key at the address for every connection. */
+void lan_note_source(struct peers *p, uint64_t id, struct slice source)
+{
+    const struct lan_neighbor *n = find_neighbor(p, id);
+    if (n && (p->opt.through_ssh || slice_is(source, n->address)))
+        lan_report(p, id, LAN_VERIFIED);
+}
+
 bool lan_is_between_sites(const struct peers *p, uint64_t id)
 {
     char address[IP_TEXT_MAX];

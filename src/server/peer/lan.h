@@ -37,6 +37,8 @@ enum lan_result {
  * text is valid until the next call. */
 const char *lan_choose(struct peers *p, uint64_t id, bool may_probe);
 void lan_report(struct peers *p, uint64_t id, enum lan_result result);
+/* Report that the member has dialed this one from the IP address `source`. */
+void lan_note_source(struct peers *p, uint64_t id, struct slice source);
 /* Return true if this member and the other one are both outbound, and share no known LAN. */
 bool lan_is_between_sites(const struct peers *p, uint64_t id);
 

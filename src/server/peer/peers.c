@@ -132,7 +132,7 @@ void peers_note_hello(struct peers *p, uint64_t id, struct slice address, bool c
         return;
     }
     if (!called_back)
-        lan_report(p, id, LAN_VERIFIED);
+        lan_note_source(p, id, url_split_host(address).name);
     sender_redial(p->senders[find_sender(p, id)]);
 }
 

@@ -109,7 +109,7 @@ void sender_report_lan(struct sender *o, enum lan_result result)
 enum rc sender_call_back(struct sender *o, struct slice request)
 {
     char port[8];
-    if (is_outbound(sender_url(o)) && !*o->via)
+    if (!o->peers->is_outbound || (is_outbound(sender_url(o)) && !*o->via))
         return RC_OK;
     return call_back_stream_open(o->peers, o->id, target_of(o, port), request);
 }

@@ -359,6 +359,7 @@ static enum rc open_wal(struct server *s, struct err *err)
                                        .arg = s,
                                        .open_storage = open_placeholder,
                                        .wake = on_peer_output,
+                                       .send_back = send_back,
                                        .on_stop = server_fail};
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
     return rc == RC_OK ? member_open(&opt, &s->open.member, err) : rc;

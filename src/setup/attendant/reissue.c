@@ -93,6 +93,10 @@ bool reissue_covers(const struct issued *issuer, const char *host)
 static enum rc check_host(struct turn *t, const struct ca_dir *ca, const char *member,
                           const char *host)
 {
+    if (member_url_is_reserved(host) &&
+        strcmp(host, member_url_outbound_host(member, &t->calls.arena)) != 0)
+        return err_set(t->err, RC_INVALID,
+                       "%s is reserved for outbound members: choose another --address", host);
     for (size_t k = 0; k < ca->issued.n; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->cert && ca_is_valid(ca, i) && ca_issuer_of(ca, i)->role == CA_ROLE_MEMBERS &&

@@ -4,7 +4,9 @@ All members run on loopback here. Nothing resolves their names, so only a call-b
 """
 
 import os
+import select
 import socket
+import struct
 from pathlib import Path
 
 from call_backs import all_write, join_voter
@@ -60,6 +62,34 @@ def tickets(scratch):
                 check(sent == PREFACE, "reset after", sent)  # the incomplete preface times out
     cluster.client(centre).put(b"k", b"v")
     cluster.same_data()
+
+
+@test("a member that is not outbound ignores a request to call back")
+def not_outbound(scratch):
+    cluster = Cluster(scratch, 1).start()
+    port = int(cluster.members[0].peer_url.rpartition(":")[2])
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(LEAD_S_MAX)
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        cluster.ctl()("member", "add", "other", "--learner", "--peer-urls", url)
+        with listener.accept()[0] as peer, peer.makefile("rb") as incoming:
+
+            def receive():
+                return incoming.read(struct.unpack("<I", incoming.read(4))[0])
+
+            def send(message):
+                peer.sendall(struct.pack("<I", len(message)) + message)
+
+            peer.settimeout(LEAD_S_MAX)
+            same(incoming.read(4), b"MOAT")
+            receive()
+            send(bytes([0, 4, 0, 0, 255, 0]))  # accepted, version 4, no reason, every feature level
+            send(bytes([76]) + bytes(16) + struct.pack("<H", port))
+            for _ in range(2):
+                while (message := receive())[0] != 0:
+                    pass
+                send(message)  # the echo of a ping
+            same(select.select([listener], [], [], 0)[0], [], "a second connection")
 
 
 @test("an outbound member is refused while a member runs the last release, and accepted after its upgrade")
