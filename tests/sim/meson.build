@@ -2,6 +2,8 @@ moat_sim = executable('moat-sim', files('main.c'), dependencies: [sim])
 test('sim/seeds', moat_sim, timeout: 300, suite: 'sim')
 moat_cluster = executable('moat-cluster', files('cluster.c'), dependencies: [sim])
 test('sim/cluster', moat_cluster, timeout: 300, suite: 'sim')
+test('sim/cluster-outbound', moat_cluster, timeout: 300, suite: 'unsanitized',
+  args: ['--seeds', '15', '--set', 'outbound_ppm=1000000', '--set', 'mixed_ppm=0'])
 moat_switch = executable('moat-switch', files(
   'switch/checks.c',
   'switch/clients.c',

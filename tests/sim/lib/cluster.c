@@ -260,6 +260,7 @@ struct cluster *cluster_new(const struct cluster_options *opt, struct cluster_re
     c->promises.now_ns = &c->now_ns;
     rng_seed(&c->rng, opt->seed);
     rng_seed(&c->damage_rng, opt->seed ^ 0xda3a6e);
+    rng_seed(&c->layout.rng, opt->seed ^ 0x0a7b0d);
     c->client_ns = c->admin_ns = c->trouble_ns = c->levels.due_ns = UINT64_MAX;
     checker_init(&c->checker);
     for (size_t i = 0; i < CLUSTER_MEMBERS_MAX; i++)

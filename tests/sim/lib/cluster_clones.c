@@ -13,6 +13,8 @@
 #include "db/member/inner.h"
 #include "sim/lib/cluster_inner.h"
 
+#include <stdio.h>
+
 #define MS(n) ((n) * (uint64_t)NS_PER_MS)
 
 /* These are not the product's constants, so that a change of those does not change the check. */
@@ -74,7 +76,7 @@ static void observe(struct round *r, struct site *s)
     bool serves = original->up && !clone_is_starting(original->node.member);
     if (!is_running(s) || !is_clear(r->copy, s))
         w->unreached_ns = c->now_ns;
-    if (!serves || !p->up || c->now_ns > p->heard_ns + MS(HEARD_MS))
+    if (!serves || !(p->up || p->replaced) || c->now_ns > p->heard_ns + MS(HEARD_MS))
         w->unheard_ns = c->now_ns;
     if (!serves || !is_running(original) || !is_clear(original, s))
         w->blocked_ns = c->now_ns;
@@ -227,6 +229,8 @@ static void start_copy(struct round *r)
     struct site *s = r->copy;
     struct site_copy *data = &r->original->copy;
     site_make(s, r->original->links.id, r->original->links.beginning, r->original->links.joins);
+    /* The founders' configuration points to this text, and must not name an address twice. */
+    snprintf(s->address, sizeof(s->address), "http://10.0.1.%u:2380", (unsigned)s->at);
     sim_disk_free(s->disk);
     storage_close(s->storage);
     s->disk = data->disk;

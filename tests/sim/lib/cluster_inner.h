@@ -69,6 +69,7 @@ struct pipe {
     /* If the sender is outbound: */
     uint64_t hello_ns; /* when the postponed hello arrived, or 0 */
     bool held;         /* the receiver has not noticed an end of the last connection */
+    bool replaced;     /* the receiver has closed it in favor of another one */
     uint64_t instance; /* of that connection */
     uint64_t heard_ns;
 };

@@ -16,7 +16,6 @@ static const unsigned five[][5] = {{0, 0, 1, 2, 3}, {0, 0, 1, 1, 2}, {0, 1, 1, 1
 void layout_begin(struct cluster *c)
 {
     struct layout *l = &c->layout;
-    rng_seed(&l->rng, c->opt.seed ^ 0x0a7b0d);
     l->has_outbound = !c->levels.mixed && rng_chance(&l->rng, c->odds.outbound_ppm);
     c->out->outbound_runs += l->has_outbound;
 }

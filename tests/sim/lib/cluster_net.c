@@ -102,7 +102,7 @@ static void lose_one(struct cluster *c, size_t from, size_t to)
     struct site *s = &c->sites[from];
     bool was = p->up;
     p->held = p->held && (!was || p->cut || p->silent);
-    p->up = p->refused = p->silent = false;
+    p->up = p->refused = p->silent = p->replaced = false;
     p->hello_ns = 0;
     p->fault_ns = c->now_ns;
     p->due_ns = c->now_ns + odds_within_ms(&c->rng, c->odds.reconnect_ms);
@@ -435,11 +435,13 @@ static void replace(struct site *from, struct site *to)
     struct pipe *p = pipe_of(from->c, from->at, to->at);
     struct pipe *q = pipe_of(from->c, to->at, from->at);
     uint64_t fault_ns[] = {p->fault_ns, q->fault_ns};
-    if (p->up)
+    bool was_up = p->up;
+    if (was_up)
         net_lose(from, to);
     if (q->up)
         net_lose(to, from);
     p->held = false;
+    p->replaced = was_up;
     p->fault_ns = fault_ns[0];
     q->fault_ns = fault_ns[1];
 }

@@ -49,6 +49,12 @@ static const char *lacking(struct cluster *c, size_t *at)
     return lack ? lack : admin_disagreement(c);
 }
 
+/* An outbound member does not connect to a removed member, so it cannot be called back. */
+static bool can_dial(const struct site *s, const struct site *o)
+{
+    return (s->known >> o->at & 1) && (o->lan == 0 || o->lan == s->lan);
+}
+
 /* A former member learns it from those that it knows. If all of these have gone, too, somebody ends
  * it, but not while a member may still need its vote. */
 static void end_strangers(struct cluster *c)
@@ -57,7 +63,7 @@ static void end_strangers(struct cluster *c)
         bool heard = roster_has(&c->checker.roster, s->links.id) || c->checker.roster.n == 0;
         for (struct site *o = site_after(c, NULL); o; o = site_after(c, o))
             if (roster_has(&c->checker.roster, o->links.id))
-                heard = heard || s->known >> o->at & 1 || !o->up ||
+                heard = heard || can_dial(s, o) || !o->up ||
                         consensus_is_voter(o->node.consensus, s->links.id);
         if (!heard && s->up)
             site_free(s);

@@ -38,7 +38,7 @@ endforeach
 
 scenario = static_library('sim_scenario', 'scenario.c', dependencies: [sim, cmocka])
 foreach name : ['cluster_ahead', 'cluster_disks', 'cluster_leases', 'cluster_links', 'cluster_placement',
-                'cluster_layouts']
+                'cluster_layouts', 'cluster_outbound']
   test(folder / name,
     executable('test_' + name, name + '.c', link_with: scenario,
       dependencies: [folders['server/audit'], sim, cmocka]),

@@ -1,4 +1,4 @@
-/* The rules against copies of an outbound member: what they cost, and what random seeds miss. */
+/* Outbound members: what the rules against copies cost, and cases that random seeds miss. */
 #include "core/base/wr.h"
 #include "db/member/clone.h"
 #include "db/member/conflict.h"
@@ -45,6 +45,29 @@ static void a_restart_is_not_delayed_if_all_members_answer(void **state)
     leaf->start_ns = s.c->now_ns;
     scenario_pass(&s, 100);
     assert_false(clone_is_starting(leaf->node.member));
+    scenario_fini(&s);
+}
+
+/* The leaves vote only for a log as long as theirs, and none of them has links to a quorum. */
+static void five_members_elect_a_leader_although_the_only_hub_lags(void **state)
+{
+    (void)state;
+    struct scenario s;
+    scenario_init(&s, 5, 1);
+    struct site *sites = s.c->sites;
+    for (unsigned i = 2; i < 5; i++)
+        sites[i].lan = i;
+    scenario_pass(&s, 15000);
+    scenario_start(&s);
+    site_stop(&sites[1], false);
+    sites[1].start_ns = UINT64_MAX;
+    scenario_pass(&s, 5000);
+    site_stop(&sites[0], false);
+    sites[0].start_ns = UINT64_MAX;
+    sites[1].start_ns = s.c->now_ns;
+    scenario_pass(&s, 8000);
+    scenario_measure(&s, 1000);
+    assert_int_equal(scenario_worst_percent(&s), 100);
     scenario_fini(&s);
 }
 
@@ -134,6 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_member_serves_soon_after_its_nat_has_changed_its_address),
         cmocka_unit_test(a_restart_is_not_delayed_if_all_members_answer),
+        cmocka_unit_test(five_members_elect_a_leader_although_the_only_hub_lags),
         cmocka_unit_test(a_server_that_has_lost_data_cannot_stop_a_newcomer),
         cmocka_unit_test(malformed_messages_are_refused),
         cmocka_unit_test(most_copies_are_detectable),
