@@ -31,13 +31,16 @@ type cluster struct {
 	clients []*clientv3.Client // one for each member; these write no keys, so the history omits them
 }
 
-func startCluster(t *testing.T, config e2e.EtcdProcessClusterConfig, program string) *cluster {
+func startCluster(t *testing.T, config e2e.EtcdProcessClusterConfig, program string, star bool) *cluster {
 	processes, err := e2e.InitEtcdProcessCluster(t, &config)
 	require.NoError(t, err)
 	c := &cluster{EtcdProcessCluster: processes, t: t}
 	t.Cleanup(c.kill)
 	for _, member := range c.Procs {
 		member.Config().ExecPath = program
+	}
+	if star {
+		c.makeStar()
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()

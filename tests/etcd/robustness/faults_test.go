@@ -61,7 +61,11 @@ func blackholeUntilSnapshot(ctx context.Context, c *cluster) error {
 // timeout has interrupted. etcd's failpoint fails or hangs then, which happens on a busy machine.
 func replaceMember(ctx context.Context, c *cluster) error {
 	index := rand.Intn(len(c.Procs))
-	member, other := c.Procs[index], c.clients[(index+1)%len(c.Procs)]
+	return replaceThrough(ctx, c, index, c.clients[(index+1)%len(c.Procs)])
+}
+
+func replaceThrough(ctx context.Context, c *cluster, index int, other *clientv3.Client) error {
+	member := c.Procs[index]
 	config := member.Config()
 	status, err := c.clients[index].Status(ctx, config.ClientURL)
 	if err != nil {

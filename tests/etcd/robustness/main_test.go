@@ -59,7 +59,7 @@ func TestScenario(t *testing.T) {
 		program = *s.fault.firstProgram
 	}
 
-	c := startCluster(t, s.Cluster, program)
+	c := startCluster(t, s.Cluster, program, s.star)
 	collector := collectLog(c.dataDirs())
 	clients := recordTraffic(t, s, c)
 	err := eventually(t.Context(), "equal hashes", func(ctx context.Context) error {

@@ -14,6 +14,7 @@ type scenario struct {
 	scenarios.TestScenario
 	fault     fault
 	selfCheck bool
+	star      bool // see star_test.go
 }
 
 // allScenarios has the same names in every call, but etcd chooses timeouts and snapshot settings at random.
@@ -33,6 +34,7 @@ func allScenarios(t *testing.T) (all []scenario) {
 		plain.Name += "/Plain"
 		plain.Cluster.IsPeerTLS, plain.Cluster.PeerProxy = false, false
 		all = append(all, combine(plain, kill, replace, upgrade, switching)...)
+		all = append(all, onStar(base)...)
 
 		base.Name += "/TLS"
 		all = append(all, combine(base, kill, replace, upgrade, switching, blackhole, delay, drop)...)
