@@ -56,6 +56,7 @@ PARTS: Dict[str, Part] = {
     "fleet": Part("bench/fleet", (SSHD,)),
     "tenants": Part("bench/tenants --largest", (SSHD,), "sshload"),
     "members-over-ssh": Part("bench/members-over-ssh", (SSHD,), table=False),
+    "outbound": Part("bench/outbound", (SSHD,)),
     "setup": Part("bench/setup --rounds 4", (SSHD, ETCD_34)),
     "rotation": Part("bench/rotation"),
     "web": Part("bench/web --rounds 5", (CHROMIUM,), table=False),

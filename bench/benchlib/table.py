@@ -47,7 +47,7 @@ LABELS = {
     "quiet_put_ms": "bob's put before the flood, p99 ms", "put_ms": "bob's put during the flood, p99 ms",
     "put_ratio": "bob's put, during ÷ before",
     "quiet_get_ms": "bob's get before the flood, p99 ms", "get_ms": "bob's get during the flood, p99 ms",
-    "get_ratio": "bob's get, during ÷ before", "alarms": "alarms",
+    "get_ratio": "bob's get, during ÷ before", "alarms": "alarms", "absent": "members that do not serve",
 }
 HIGHER = ("rate", "prompt", "gb_per_cpu_s", "mb_per_s", "trips")
 # These figures describe the load or the disk, so neither direction is better. The memory of idle tunnels
