@@ -104,7 +104,7 @@ check()
         {
             tail -n 30 "$work/log"
             for machine in $machines; do
-                on "$machine" journalctl -q -u 'moat*' -u patroni -n 15 || true
+                [ ! -e "$work/$machine.pid" ] || on "$machine" journalctl -q -u 'moat*' -u patroni -n 15 || true
             done
         } 2>&1 | sed 's/^/    /'
         broken=yes

@@ -143,3 +143,53 @@ show_defences()
         on "$host" iptables -nvL ufw-user-limit | awk '/REJECT/ { print "ufw has rejected " $1 " connections" }'
     done
 }
+
+# The time in milliseconds.
+now()
+{
+    date +%s%3N
+}
+
+# figure TEXT START END [GOAL]
+figure()
+{
+    tenths=$(($3 > $2 ? ($3 - $2) / 100 : 0))
+    echo "         $1: $((tenths / 10)).$((tenths % 10)) s${4:+ (goal: $4 s)}" >>"$work/figures"
+}
+
+# ask MEMBER PATH [DIRECTORY] - an HTTP request on the member's own machine, which does not pass through sshd.
+ask()
+{
+    keys=${3:-/etc/moat/client}
+    on "$1" curl -fsS --max-time 2 --cacert /etc/moat/client/servers.pem --cert "$keys/cert.pem" \
+        --key "$keys/key.pem" "https://127.0.0.1:2379$2"
+}
+
+# The health check includes a read that needs a quorum.
+serves()
+{
+    ask "$1" /health | grep '"health":"true"'
+}
+
+# examine MACHINE [OPTION...] - doctor's default timeout is too short while many machines share the processors.
+examine()
+(
+    target=$1
+    shift
+    on "$target" moat doctor --command-timeout 10s "$@"
+)
+
+# enrol COMMAND JOIN_COMMAND MACHINE... - the machines join with the tokens that the command prints on etcd-1.
+enrol()
+{
+    : >"$work/tokens"
+    on etcd-1 timeout 600 sh -ec "$1" >"$work/tokens" 2>&1 &
+    joining=$2 number=0
+    shift 2
+    for newcomer; do
+        number=$((number + 1))
+        soon token "$work/tokens" $number || not cat "$work/tokens"
+        on "$newcomer" timeout 300 sh -ec "${joining%%TOKEN*}$(token "$work/tokens" $number)${joining#*TOKEN}"
+    done
+    wait $! || not cat "$work/tokens"
+}

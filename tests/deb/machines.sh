@@ -2,10 +2,12 @@
 # shellcheck disable=SC2154 # the caller sets $work
 # Small Debian machines for checks.sh. The machines a, b, c ... have the addresses 10.0.0.1,
 # 10.0.0.2, 10.0.0.3 ... on a bridge that leads nowhere else. Only apt uses this machine's network.
+# A machine can instead be at a site, whose router is on that bridge and masquerades the machine's connections.
 #
 # A process of its own holds each network namespace, so a machine has its address as soon as it boots.
 # Checks run in subshells, so the numbers of that process and of the machine's first process are kept in files.
 machines=
+sites=
 switch=
 clock= # variables for libfaketime, which "on" passes to every command
 groups=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)
@@ -20,23 +22,32 @@ new_network()
     soon grep -qx sleep "/proc/$holder/comm"
 }
 
+need_switch()
+{
+    [ -z "$switch" ] || return 0
+    new_network
+    switch=$holder
+    nsenter --target $switch --net ip link add switch up type bridge
+}
+
 # create MACHINE... - make and boot the next machines, as copies of $base_system or of $work/base.
 create()
 {
     [ -n "$groups" ] || die "systemd needs a cgroup2 file system, and none is mounted."
-    if [ -z "$machines" ]; then
-        new_network
-        switch=$holder
-        nsenter --target $switch --net ip link add switch up type bridge
-    fi
+    need_switch
     for machine; do
         machines="$machines $machine"
         plug_in "$machine" up
-        copy_system "${base_system:-$work/base}" "$work/$machine"
-        echo "$machine" >"$work/$machine/etc/hostname"
-        printf '127.0.0.1 localhost\n::1 localhost\n127.0.1.1 %s\n' "$machine" >>"$work/$machine/etc/hosts"
+        new_disk "$machine"
         switch_on "$machine"
     done
+}
+
+new_disk()
+{
+    copy_system "${base_system:-$work/base}" "$work/$1"
+    echo "$1" >"$work/$1/etc/hostname"
+    printf '127.0.0.1 localhost\n::1 localhost\n127.0.1.1 %s\n' "$1" >>"$work/$1/etc/hosts"
 }
 
 # copy_system FROM TO - with $share_usr, the files in /usr are hard links, which a check must not write to.
@@ -58,16 +69,67 @@ plug_in()
     new_network
     echo $holder >"$work/$1.network"
     own_address=$(address_of "$1")
-    nsenter --target "$switch" --net ip link add "to-$1" up master switch \
+    at_switch_of "$1" ip link add "to-$1" up master switch \
         type veth peer eth0 address "$(printf 02:00:00:00:00:%02x "${own_address##*.}")" netns $holder
     printf 'link set lo up\nlink set eth0 %s\naddress add %s/24 dev eth0\n' "$2" "$own_address" |
         nsenter --target $holder --net ip -batch -
+    [ ! -e "$work/$1.site" ] || printf 'link set eth0 up\nroute add default via 192.168.1.1\n' |
+        nsenter --target $holder --net ip -batch -
 }
+
+# at_switch_of MACHINE COMMAND...
+at_switch_of()
+(
+    owner=$switch
+    [ ! -e "$work/$1.site" ] || owner=$(cat "$work/$(cat "$work/$1.site").network")
+    shift
+    nsenter --target "$owner" --net "$@"
+)
+
+# locate MACHINE SITE - call this before "create". The machines of every site have the addresses 192.168.1.10,
+# 192.168.1.11 ..., and the routers have 10.0.0.101, 10.0.0.102 ...
+locate()
+{
+    [ -e "$work/$2.network" ] || add_router "$2"
+    echo "$2" >"$work/$1.site"
+    echo "192.168.1.$((9 + $(cat "$work"/*.site | grep -cx "$2")))" >"$work/$1.address"
+}
+
+add_router()
+{
+    need_switch
+    new_network
+    echo $holder >"$work/$1.network"
+    sites="$sites $1"
+    nsenter --target "$switch" --net ip link add "to-$1" up master switch type veth peer wan netns $holder
+    at_router "$1" ip -batch - <<END
+link set wan up
+address add 10.0.0.$((100 + $(echo "$sites" | wc -w)))/24 dev wan
+link add switch up address 02:00:00:00:01:01 type bridge
+address add 192.168.1.1/24 dev switch
+END
+    at_router "$1" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
+    at_router "$1" nft -f - <<END
+table ip router {
+    chain forwarded { type nat hook prerouting priority -100; }
+    chain out { type nat hook postrouting priority 100; oifname wan masquerade; }
+    chain in { type filter hook input priority 0; policy drop; }
+}
+END
+}
+
+# at_router SITE COMMAND...
+at_router()
+(
+    router=$(cat "$work/$1.network")
+    shift
+    nsenter --target "$router" --net "$@"
+)
 
 # unplug MACHINE - from now on, the machine sends nothing, not even the end of a connection.
 unplug()
 {
-    nsenter --target "$switch" --net ip link delete "to-$1"
+    at_switch_of "$1" ip link delete "to-$1"
     release_network "$1"
 }
 
@@ -123,10 +185,11 @@ remove_machines()
     [ -n "$switch" ] || return 0
     # shellcheck disable=SC2086 # a list of words
     switch_off $machines
-    for machine in $machines; do release_network "$machine"; done
+    for machine in $machines $sites; do release_network "$machine"; done
     kill "$switch"
     [ ! -d "$group" ] || rmdir "$group"
     machines=
+    sites=
     switch=
     clock=
 }
@@ -172,6 +235,10 @@ install()
 
 address_of()
 {
+    if [ -e "$work/$1.site" ]; then
+        cat "$work/$1.address"
+        return
+    fi
     echo "10.0.0.$(echo "$machines" | xargs -n 1 | grep -nx "$1" | cut -d : -f 1)"
 }
 
