@@ -49,12 +49,20 @@ bool layout_has_link(const struct site *a, const struct site *b)
     return a->links.id != b->links.id && (a->lan == 0 || b->lan == 0 || a->lan == b->lan);
 }
 
+/* An outbound member that has missed the addition of a reachable member does not dial it. */
+static bool is_unknown_to(const struct site *reachable, const struct site *s)
+{
+    return reachable->lan == 0 && s->lan != 0 && reachable->links.id != s->c->layout.hub &&
+           !(s->known >> reachable->at & 1);
+}
+
 static bool is_linked_to_all(struct site *s, unsigned down, const struct site *a,
                              const struct site *b)
 {
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         bool is_avoided = (s == a && o == b) || (s == b && o == a);
-        if (o != s && !(down >> o->at & 1) && (is_avoided || !layout_has_link(s, o)))
+        bool is_linked = layout_has_link(s, o) && !is_unknown_to(s, o) && !is_unknown_to(o, s);
+        if (o != s && !(down >> o->at & 1) && (is_avoided || !is_linked))
             return false;
     }
     return true;
