@@ -5,7 +5,6 @@
 #include "core/base/mem.h"
 #include "core/text/outbound.h"
 #include "core/text/url_split.h"
-#include "db/state/members.h"
 #include "server/peer/call_back_stream.h"
 
 #include <stdio.h>
@@ -57,32 +56,16 @@ static struct io_dial_options target_of(const struct sender *o, char port[8])
                                     .port = port};
 }
 
-/* A new learner's address may be a private one of another site, which belongs to a stranger at this
- * site. An outbound member therefore leaves the first attempts to the leader. */
-static const char *reason_not_to_dial(const struct sender *o)
-{
-    const struct peers *p = o->peers;
-    if (is_outbound(sender_url(o)))
-        return !*o->via && lan_is_between_sites(p, o->id)
-                   ? "both members are outbound members, and share no LAN"
-                   : NULL;
-    const struct pb_member *m = members_find(state_members(member_state(p->opt.member)), o->id);
-    bool is_new = m && m->is_learner && m->client_urls_n == 0 && !peers_announced_urls(p, o->id);
-    return is_new && p->is_outbound && !consensus_is_leader(member_consensus(p->opt.member))
-               ? "the new member has not started yet"
-               : NULL;
-}
-
 void sender_dial(struct sender *o, struct io_dial_options callbacks)
 {
     char port[8];
     const char *address = choose_address(o, sender_url(o));
     snprintf(o->via, sizeof(o->via), "%s", address ? address : "");
-    const char *idle = reason_not_to_dial(o);
-    if (idle) {
+    if (!address && is_outbound(sender_url(o)) && lan_is_between_sites(o->peers, o->id)) {
         o->next++; /* a member that is becoming reachable has a second URL */
         o->guessing = false;
-        snprintf(o->last_error, sizeof(o->last_error), "%s", idle);
+        snprintf(o->last_error, sizeof(o->last_error),
+                 "both members are outbound members, and share no LAN");
         sender_start_timer(o, SENDER_BACKOFF_MS_MAX);
         return;
     }

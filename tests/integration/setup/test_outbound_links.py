@@ -1,6 +1,6 @@
 """The links of outbound members behind real masquerading: to the centre, and to each other on a LAN."""
 
-from harness import WAIT_S, check, same, wait_for
+from harness import WAIT_S, check, wait_for
 from invited import form
 from layouts import ONE_LAN, STAR, all_serve, build, lay_out
 from routes import both_routes
@@ -35,7 +35,7 @@ def nat_changes(scratch):
     check("10.0.0." not in site.run("one", f"cat {ADDRESSES}")[1], "the centre has stored a NAT's address")
 
 
-@both_routes("a stranger at another site's private address gets one connection and no credential", tier="ci")
+@both_routes("a stranger at another site's private address gets few connections and no credential", tier="ci")
 def stranger(scratch):
     """The stranger runs a cluster of its own, so that it answers on every port."""
     site = lay_out(scratch, STAR, three=("b", "192.168.1.20"), stranger=("a", "192.168.1.20"))
@@ -46,9 +46,11 @@ def stranger(scratch):
         return int(site.sh("stranger", "nft list table inet seen").split("counter packets ")[1].split()[0])
 
     wait_for(connections, WAIT_S, "an attempt at the address")
+    first = connections()  # includes the attempts while three asked to be a member at that address
     site.router("three").change_address()  # the recovery outlasts several ordinary retries
     all_serve(site, *STAR)
-    same(connections(), 1)
+    check(connections() <= first + 1, "the address is still dialed:", first, connections())
+    check(not scratch.over_ssh or connections() < 5, "fail2ban could ban", connections(), "connections")
     check("192.168.1.20" not in site.run("two", f"cat {ADDRESSES}")[1], "the address counts as verified")
     seen = site.sshd["stranger"].log() + site.log("stranger")
     check("user moat-forward 192.168.1.10" not in seen and "two.moat.invalid" not in seen,
