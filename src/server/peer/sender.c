@@ -43,6 +43,7 @@
 
 #include "core/base/mem.h"
 #include "db/member/clone.h"
+#include "db/state/members.h"
 #include "net/tls/layer.h"
 #include "server/peer/receiver.h"
 #include "server/peer/sender_inner.h"
@@ -251,8 +252,15 @@ static struct layer *on_secure(void *arg, const struct tls_peer *peer)
     return begin_handshake(arg, peer->certificate);
 }
 
+/* A stranger may answer at the private address of a learner that has never started, so the quick
+ * attempts are skipped. The learner's hello ends the pause. */
 static void on_insecure(void *arg, const struct tls_failure *failure)
 {
+    struct sender *o = arg;
+    const struct pb_member *m =
+        members_find(state_members(member_state(o->peers->opt.member)), o->id);
+    if (m && m->is_learner && m->client_urls_n == 0)
+        o->backoff.last_ms = SENDER_BACKOFF_MS_MAX;
     sender_report_lan(arg, LAN_STRANGER);
     back_off(arg, failure->why);
 }
