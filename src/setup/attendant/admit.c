@@ -398,7 +398,7 @@ static enum rc reply(struct visit *v)
     if (message_read(&v->token, MESSAGE_ANSWER, v->box[MESSAGE_ANSWER].value, &t->calls.arena,
                      &old) == RC_OK &&
         old.state == answer.state && strcmp(old.request, answer.request) == 0 &&
-        strcmp(old.note, answer.note) == 0 &&
+        strcmp(old.note, answer.note) == 0 && old.admits_outbound &&
         strcmp(old.initial_cluster, answer.initial_cluster) == 0)
         return RC_OK;
     /* Other copies of the CA directory can revoke only the certificates that the cluster knows. */

@@ -3,7 +3,7 @@
 import json
 import re
 
-from harness import WAIT_S, check, has, same, test, wait_for
+from harness import WAIT_S, check, has, same, test
 from hosts import Site
 from init_site import members, voters
 from invited import form, tokens_of
@@ -165,12 +165,11 @@ def interrupted(scratch):
     site = lay_out(scratch, {"one": None, "two": "a"})
     first_member(site)
     join = f"moat join --name DB_2.site {token(site, '--member')}"
-    killed = site.start("two", f"echo $$ >pid && exec {join}")
-    wait_for(lambda: "192.168.1.10" in site.sh("one", "moat ctl member list"), WAIT_S, "the first learner")
-    site.sh("one", "systemctl stop moat-ca")
-    killed.logs("joins as an outbound member", "moat pki attend")
+    firewall(site, "one", "tcp dport 2380 drop")  # keeps the first command from finishing
+    site.start("two", f"echo $$ >pid && exec {join}")
+    eventually(site, "two", "grep -q outbound /etc/moat/setup.json")
     site.sh("two", "kill -KILL $(cat pid)")
-    site.sh("one", "systemctl start moat-ca")
+    site.sh("one", "nft delete table inet test")
     said = site.sh("two", join)
     check("could not connect" not in said, "the address was tried again", said)
     check(re.fullmatch(r"https://db-2-site-[0-9a-f]{8}\.moat\.invalid:2380", peer_urls(site)["DB_2.site"]),
@@ -209,6 +208,7 @@ def older_release(scratch):
     old = token(site, "--member")
     refused(site, "two", f"moat join {old}", "upgrade moat where the CA is")
     site.sh("one", f"{upgrade} && systemctl restart moat-ca")
+    eventually(site, "one", "moat ctl get --prefix /_moat/invite/ | grep -q admits_outbound")
     refused(site, "two", f"moat join {old}", "cannot add an outbound member", "one runs moat 0.5.0")
     same(members(site, "one"), voters("one"))
     site.sh("one", "systemctl restart moat")
