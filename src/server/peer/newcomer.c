@@ -3,6 +3,7 @@
 #include "core/text/outbound.h"
 #include "db/member/clone.h"
 #include "server/peer/receiver_inner.h"
+#include "server/peer/sender_inner.h"
 
 #include <inttypes.h>
 
@@ -13,7 +14,7 @@ static void leave_other_instance(struct peers *p, const struct peer_hello *h)
 {
     for (size_t i = 0; i < p->n; i++) {
         struct sender *o = p->senders[i];
-        if (sender_id(o) == h->from && sender_is_up(o) && sender_instance(o) != h->instance)
+        if (o->id == h->from && o->state == SENDER_ACTIVE && o->instance != h->instance)
             sender_reconnect(o);
     }
 }
@@ -62,7 +63,7 @@ enum peer_refusal newcomer_check(struct receiver *i, const struct peer_hello *h,
 static void dial_all(struct peers *p)
 {
     for (size_t i = 0; i < p->n; i++) {
-        uint64_t id = sender_id(p->senders[i]);
+        uint64_t id = p->senders[i]->id;
         if (lan_is_between_sites(p, id))
             clone_note_unreachable(p->opt.member, id);
         else

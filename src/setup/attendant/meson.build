@@ -8,6 +8,7 @@ lib = static_library(folder.underscorify(), files(
   'heartbeat.c',
   'hub_members.c',
   'invitation.c',
+  'member_metrics.c',
   'members.c',
   'offer.c',
   'publish.c',
