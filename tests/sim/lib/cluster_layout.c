@@ -49,11 +49,18 @@ bool layout_has_link(const struct site *a, const struct site *b)
     return a->links.id != b->links.id && (a->lan == 0 || b->lan == 0 || a->lan == b->lan);
 }
 
-/* An outbound member that has missed the addition of a reachable member does not dial it. */
-static bool is_unknown_to(const struct site *reachable, const struct site *s)
+/* An outbound member that has missed the addition of a reachable member does not dial it, and
+ * cannot vote for it. Only the hub is certain to be known. */
+static bool has_unknown_member(struct cluster *c, unsigned down)
 {
-    return reachable->lan == 0 && s->lan != 0 && reachable->links.id != s->c->layout.hub &&
-           !(s->known >> reachable->at & 1);
+    unsigned reachable = 0;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s->lan == 0 && s->links.id != c->layout.hub)
+            reachable |= 1u << s->at;
+    for (struct site *s = site_after(c, NULL); s; s = site_after(c, s))
+        if (s->lan != 0 && !(down >> s->at & 1) && (reachable & ~down & ~s->known))
+            return true;
+    return false;
 }
 
 static bool is_linked_to_all(struct site *s, unsigned down, const struct site *a,
@@ -61,8 +68,7 @@ static bool is_linked_to_all(struct site *s, unsigned down, const struct site *a
 {
     for (struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o)) {
         bool is_avoided = (s == a && o == b) || (s == b && o == a);
-        bool is_linked = layout_has_link(s, o) && !is_unknown_to(s, o) && !is_unknown_to(o, s);
-        if (o != s && !(down >> o->at & 1) && (is_avoided || !is_linked))
+        if (o != s && !(down >> o->at & 1) && (is_avoided || !layout_has_link(s, o)))
             return false;
     }
     return true;
@@ -70,6 +76,8 @@ static bool is_linked_to_all(struct site *s, unsigned down, const struct site *a
 
 bool layout_can_serve(struct cluster *c, unsigned down, const struct site *a, const struct site *b)
 {
+    if (has_unknown_member(c, down))
+        return false;
     for (size_t i = 0; i < c->voter_n; i++) {
         struct site *s = site_of(c, c->voters[i]);
         if (s && !(down >> s->at & 1) && is_linked_to_all(s, down, a, b))
