@@ -147,7 +147,7 @@ enum rc forwarding_check_host(struct ca_dir *ca, const char *member, const char 
     const struct ca_key *owner = ca_key_find(ca, listed.owner);
     if (!ca_key_is_in_use(owner) || strcmp(owner->name, member) == 0)
         return RC_OK;
-    return err_set(err, RC_INVALID,
+    return err_set(err, RC_ADDR_IN_USE,
                    "%s is the SSH host of the member %s: choose another --address. If that machine "
                    "is no longer a member, run: moat pki revoke %s",
                    wanted.name, owner->name, owner->name);

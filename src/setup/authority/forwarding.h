@@ -24,7 +24,8 @@ struct forwarding_change {  /* {0} only follows the CA's record */
  * {0} for a cluster without a route. Returns RC_AGAIN if the directory must be open for writing. */
 MUST_USE enum rc forwarding_update(struct ca_dir *ca, const struct forwarding_change *change,
                                    struct route *out, struct err *err);
-/* Return RC_INVALID if ssh_host is malformed, or if the peer URL's host is another member's. */
+/* Return RC_INVALID if ssh_host is malformed, and RC_ADDR_IN_USE if the peer URL's host is another
+ * member's. */
 MUST_USE enum rc forwarding_check_host(struct ca_dir *ca, const char *member, const char *peer_url,
                                        const char *ssh_host, struct err *err);
 bool forwarding_is_trusted(const struct ca_dir *ca, const struct route *r);
