@@ -53,7 +53,8 @@ _DIR_] [*--yes*] [*--moved*] [*--anyway*] [*--keep-revision*] [_FILE_ ...]
 	give *--keep-revision*, or if the reports prove that this member has every acknowledged write.
 
 	*take* prints the commands that start this member and add each other member again: *moat invite --replace* if *moat
-	init* or *moat join* set up this member, and otherwise *moat ctl member add*.
+	init* or *moat join* set up this member, and otherwise *moat ctl member add*. If this member is an outbound member,
+	*take* warns that no member can join until you make it reachable with *moat join --address*.
 
 # SEE ALSO
 

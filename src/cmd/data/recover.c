@@ -465,11 +465,12 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
                    "    moat ctl member update %" PRIx64 " --peer-urls=URL\n\n",
                    own->member_id);
     if (is_outbound(find_member(own, own->member_id)))
-        buf_append_str(out,
-                       "Warning: this is an outbound member, so only clients and new members on\n"
-                       "its LAN can reach it. To change that, forward its ports at the router,\n"
-                       "and run `moat join --address PUBLIC-ADDRESS --behind-nat` here before you\n"
-                       "add members. That command needs the CA on this machine.\n\n");
+        buf_append_str(
+            out,
+            "Warning: this is an outbound member, so only clients on its LAN can reach it,\n"
+            "and no member can join. Before you add members, forward its ports at the router,\n"
+            "and run `moat join --address PUBLIC-ADDRESS --behind-nat` here. That command\n"
+            "needs the CA on this machine.\n\n");
     if (own->members_n < 2)
         return;
     buf_append_str(out, invited ? by_invite : by_hand);

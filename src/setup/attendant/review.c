@@ -393,6 +393,25 @@ enum rc review_keep_standby(struct turn *t, struct invitation_terms *terms)
     return rc;
 }
 
+/* A newcomer's server must ask a member for the membership before any member can call it. */
+static void warn_if_unreachable(struct turn *t, const char *replaced)
+{
+    const struct pb_member *lost = *replaced ? members_find_replaced(t, replaced) : NULL;
+    size_t outbound = 0;
+    for (size_t k = 0; k < t->members.members_n; k++) {
+        const struct pb_member *m = &t->members.members[k];
+        if (m == lost)
+            continue;
+        if (!outbound_in_urls(m->peer_urls, m->peer_urls_n))
+            return;
+        outbound++;
+    }
+    if (outbound > 0)
+        warn(t, "warning: no machine can join while all members are outbound members. Forward one "
+                "member's ports at its router, and run this there: moat join --address "
+                "PUBLIC-ADDRESS --behind-nat. Then create another token");
+}
+
 enum rc review_terms(struct turn *t, const struct invitation_terms *terms)
 {
     if (terms->valid_s < 1 || terms->valid_s > INVITATION_VALID_S_MAX)
@@ -400,6 +419,7 @@ enum rc review_terms(struct turn *t, const struct invitation_terms *terms)
                        INVITATION_VALID_S_MAX / 86400);
     if (terms->kind == TOKEN_USER)
         return review_user(t, terms);
+    warn_if_unreachable(t, terms->replace);
     enum rc rc = *terms->host ? check_host(t, terms->host) : RC_OK;
     return rc == RC_OK && *terms->replace ? review_replacement(t, terms->replace) : rc;
 }
