@@ -19,7 +19,8 @@ On a client's machine, *moat leave* deletes the directory with the client's cert
 
 On a copy of a member's machine, such as a cloned virtual machine, *moat leave* cleans up only the copy, and keeps the
 original member in the cluster, even with *--force*. The command can recognize a cloned machine only while the original
-member is running, so start the original first.
+member is running, so start the original first. The exception is a copy of an outbound member whose server the cluster
+has already stopped.
 
 # OPTIONS
 
@@ -28,7 +29,9 @@ member is running, so start the original first.
 
 *--force*
 	Leave even if the cluster is unreachable, or if the cluster would lose its quorum or its CA. *--force* is also
-	required if the member is stopped and the machine no longer has the member's IP address.
+	required if the member is stopped and the machine no longer has the member's IP address, or if the member is an
+	outbound member that is not connected to the cluster. The last reachable voter needs *--force* too, because the
+	cluster then serves only the LAN of its outbound members.
 
 *--dir* _DIR_, *--name* _NAME_
 	If this machine has several members, select one by its directory or its name.

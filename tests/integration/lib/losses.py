@@ -17,7 +17,6 @@ from harness import check, same
 from howto import CHECKOUT, Shell, blocks
 from init_site import BLOCK_S
 from invited import tokens_of
-from sshlab import DISK
 
 PAGE = "docs/howto/recovery.md"
 
@@ -124,7 +123,7 @@ def replace_machines(site, *hosts):
     """Cut the power, and boot machines with empty disks at the hosts' first addresses."""
     site.switch_off(*hosts)
     for host in hosts:
-        shutil.rmtree(f"{DISK}/{site.address(host)}")
+        shutil.rmtree(site.disk(host))
         set_address(site, host, site.address(host))
     site.boot(*hosts)
     # A separate host begins with a copy of the admin host's files.

@@ -48,12 +48,12 @@ class Lost(Local):
         return self.grow(f"{RESTORE} {options}", "new", members)
 
     def renewal(self, client):
-        """Through sshd, the restored members are on other hosts, so clients need the printed command."""
-        printed = re.findall("moat join --renew .*--ssh-route .*", "".join(p.log() for p in self.programs))
-        return f"{printed[-1] if printed else 'moat join --renew'} --dir {client}"
+        """If the restored members are on other hosts, clients need the printed command."""
+        printed = re.findall("moat join --renew --endpoints .*", "".join(p.log() for p in self.programs))
+        return f"{printed[-1] if printed and self.spread else 'moat join --renew'} --dir {client}"
 
     def serves(self, client="app", moat="moat"):
-        if self.over_ssh:
+        if self.spread:
             self.sh(self.renewal(client))
         same(self.sh(f"{moat} ctl get /app/key --print-value-only", MOAT_CLIENT_DIR=client), "first\n")
 

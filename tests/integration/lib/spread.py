@@ -45,13 +45,14 @@ class Spread:
         return getattr(self.site.lab, name)
 
     def run(self, line: str, user: str = "root", **options: str) -> tuple[int, str, str]:
-        return self.site.lab.run(self._place(line) if user == "ann" else line, **options)
+        return self.site.lab.run(self._place(line, options) if user == "ann" else line, **options)
 
     def sh(self, line: str, user: str = "root", **options: str) -> str:
-        return self.site.lab.sh(self._place(line) if user == "ann" else line, **options)
+        return self.site.lab.sh(self._place(line, options) if user == "ann" else line, **options)
 
     def start(self, line: str, user: str = "root", **environment: str) -> Program:
-        program = self.site.lab.start(self._place("exec " + line) if user == "ann" else line, **environment)
+        placed = self._place("exec " + line, environment) if user == "ann" else line
+        program = self.site.lab.start(placed, **environment)
         program.line = line
         return program
 
@@ -72,7 +73,7 @@ class Spread:
         self.hosts.clear()
         self.defaults.clear()
 
-    def _place(self, line: str) -> str:
+    def _place(self, line: str, environment: dict[str, str]) -> str:
         """Return a command that runs the line on its host, and ends in the same way."""
         if _creates_member(line) and "--dir " not in line:
             key = "".join(re.findall(r"moat1\.\S+", line))
@@ -80,6 +81,10 @@ class Spread:
             line += "" if key else f" --ca-dir {STATE}/ca"
         named = re.search(r"moat (?:init|join|leave|pki recover)\b[^&|;]* --dir ([\w./-]+)", line)
         directory = os.path.join(HOME, named[1]) if named else ""
+        # Behind NAT, a member's client directory has a loopback URL, which works only on its host.
+        used = re.search(r"MOAT_CLIENT_DIR=([\w./-]+)", line)
+        if not named and self.site.has_nat:
+            directory = os.path.join(HOME, used[1] if used else environment.get("MOAT_CLIENT_DIR", ""))
         if _creates_member(line):
             self.hosts.setdefault(directory, f"host-{len(self.hosts) + 1}")
             if "moat init" in line and self.hosts[directory] in self.site.places:

@@ -252,7 +252,7 @@ def walk(scratch, losses):
 
 
 @both_routes("the table recovers a member, a client, deleted keys, and the backup's machine and secrets",
-             tier="ci")
+             tier="ci", nat="star")
 def machines_and_secrets(scratch):
     walk(scratch, MACHINES)
 

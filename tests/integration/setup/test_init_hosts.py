@@ -39,7 +39,7 @@ def wipe(site, host, *paths):
 
 @both_routes(
     "secure-cluster, replace-a-member: the pages create, grow and repair a cluster, also without its CA",
-             tier="ci")
+             tier="ci", nat="two")
 def pages(scratch):
     site = Site(scratch, *MEMBERS, "etcd-4")
     site.on(site.names, "systemctl start moat")
@@ -71,6 +71,8 @@ def pages(scratch):
     same(members(site, "etcd-4"), voters(*site.names))
 
     reader.follow(blocks(REPLACE, "Remove a member"))
+    if scratch.nat:
+        site.plug("etcd-3", None)
     site.sh("etcd-3", "ip address add 10.0.0.13/24 dev eth")
     reader.follow(blocks(REPLACE, "Change a member's address"))
     same(members(site), voters(*MEMBERS))

@@ -29,7 +29,7 @@ def refused(cluster, line, *parts):
 
 @both_routes(
     "older data is restored with the newest revocations, without the former members and their tokens",
-             tier="ci")
+             tier="ci", nat="star")
 def whole(scratch):
     cluster = Lost(scratch).found(3)
     cluster.add_client("thief")

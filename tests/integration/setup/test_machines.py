@@ -94,10 +94,10 @@ def one_machine(scratch):
 
 @both_routes(
     "a member is not revoked without --force; once removed, it is revoked, and doctor reports the delay",
-             tier="ci")
+             tier="ci", nat="two")
 def removed_member(scratch):
     cluster = Unattended(scratch, 3)
-    gone = others(cluster, "ca")[0]
+    gone = max(others(cluster, "ca"), key=lambda m: m["member"])  # behind NAT, the outbound member
     for how in (gone["member"], f"--machine {gone['id']}", f"--serial {gone['serial']}"):
         has(cluster.fails(f"moat pki revoke --dir ca {how}"), f"moat ctl member remove {gone['member_id']}")
     remove(cluster, gone["member_id"])

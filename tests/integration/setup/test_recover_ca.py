@@ -91,7 +91,7 @@ class Members(Local):
 
 
 @both_routes("a member recovers the CA from its disk after `del --prefix /`, and the former CA is refused",
-             tier="ci")
+             tier="ci", nat="two")
 def recovers(scratch):
     cluster = Members(scratch)
     token = cluster.invite("--user late --root")
@@ -224,7 +224,8 @@ def passphrase(scratch):
     cluster.sh(f"grep ENCRYPTED {CA}/ca/tls-1/key.pem && moat pki crl --passphrase-file right")
 
 
-@both_routes("root's recovery gives the CA to moat-ca, and starts its service", tier="ci", ssh_tier="ci")
+@both_routes("root's recovery gives the CA to moat-ca, and starts its service", tier="ci", ssh_tier="ci",
+             nat="star")
 def system(scratch):
     site = Site(scratch, "etcd-1", "etcd-2")
     form(site, "etcd-1", "etcd-2")

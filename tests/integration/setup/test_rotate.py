@@ -65,7 +65,7 @@ def refused(cluster, directory):
 
 
 @both_routes("a rotation waits for a stopped member, and fails no request of a client that renews",
-             tier="ci", ssh_tier="ci")
+             tier="ci", ssh_tier="ci", nat="star")
 def three_members(scratch):
     cluster = formed(scratch, 3, "app")
     cluster.sh("cp -r app stale")
@@ -79,7 +79,7 @@ def three_members(scratch):
     cluster.start(third.line).logs(RUNNING)
     load = cluster.start(f"sh -c 'until [ -e stop ]; do {put('app')} || exit 1; sleep 0.1; done'")
     watch = cluster.start("moat ctl watch /app/last", MOAT_CLIENT_DIR="app")
-    if cluster.over_ssh:  # a command that meets a slow member renews the directory by itself
+    if cluster.spread:  # a command that meets a slow member renews the directory by itself
         renew = "moat join --renew --dir app && ! cmp app/cert.pem stale/cert.pem"
         wait_for(lambda: cluster.lab.run(renew, "ann")[0] == 0, WAIT_S, "the new certificate")
     else:
