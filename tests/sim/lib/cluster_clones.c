@@ -20,6 +20,7 @@
 /* These are not the product's constants, so that a change of those does not change the check. */
 #define HEARD_MS    4800u /* a member hears the original if bytes have arrived this recently */
 #define OUTDATED_MS 1500u /* until a member has recorded the original's new run */
+#define MARKED_MS   1500u /* until a refused copy has recorded that */
 #define STOPPED_MS  20000u
 
 struct round {
@@ -170,6 +171,8 @@ static bool watch(struct round *r)
         note_told(r);
     if (r->teller)
         check_outdated(r);
+    if (!copy->up && c->now_ns < r->told_ns + MS(MARKED_MS)) /* a random power failure */
+        r->is_marking = false;
     r->is_marked = r->is_marked || (r->is_marking && !copy->up);
     if (r->is_marked && copy->up)
         cluster_fail(c, "a copy starts again after it was refused");
