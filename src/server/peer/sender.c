@@ -43,7 +43,6 @@
 
 #include "core/base/mem.h"
 #include "db/member/clone.h"
-#include "db/state/members.h"
 #include "net/tls/layer.h"
 #include "server/peer/receiver.h"
 #include "server/peer/sender_inner.h"
@@ -257,9 +256,7 @@ static struct layer *on_secure(void *arg, const struct tls_peer *peer)
 static void on_insecure(void *arg, const struct tls_failure *failure)
 {
     struct sender *o = arg;
-    const struct pb_member *m =
-        members_find(state_members(member_state(o->peers->opt.member)), o->id);
-    if (m && m->is_learner && m->client_urls_n == 0)
+    if (sender_is_for_new_learner(o))
         o->backoff.last_ms = SENDER_BACKOFF_MS_MAX;
     sender_report_lan(arg, LAN_STRANGER);
     back_off(arg, failure->why);

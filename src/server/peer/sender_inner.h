@@ -110,6 +110,7 @@ bool sender_liveness_check(struct sender *o, struct buf *ping);
 /* Record why the current attempt or connection has failed, and log the reason if it is new. */
 void sender_log_failure(struct sender *o, const char *why);
 void sender_retry_later(struct sender *o, const char *why); /* Starts the retry timer. */
+bool sender_is_for_new_learner(const struct sender *o);     /* one that has never started */
 void sender_retry_reset(struct sender *o); /* Call when the connection becomes active. */
 void sender_explain_close(const struct sender *o, enum rc why, char *text, size_t cap);
 

@@ -26,7 +26,7 @@ void sender_log_failure(struct sender *o, const char *why)
 }
 
 /* The address of such a member may be a private one of another site, and a stranger's here. */
-static bool is_new_learner(const struct sender *o)
+bool sender_is_for_new_learner(const struct sender *o)
 {
     const struct pb_member *m =
         members_find(state_members(member_state(o->peers->opt.member)), o->id);
@@ -46,8 +46,8 @@ void sender_retry_later(struct sender *o, const char *why)
         return;
     }
     sender_log_failure(o, why);
-    bool is_quick =
-        o->peers->is_outbound && !is_new_learner(o) && o->attempts++ < SENDER_OUTBOUND_FAILURES;
+    bool is_quick = o->peers->is_outbound && !sender_is_for_new_learner(o) &&
+                    o->attempts++ < SENDER_OUTBOUND_FAILURES;
     uint64_t ms = backoff_next(&o->backoff, SENDER_BACKOFF_MS_MIN,
                                is_quick ? SENDER_OUTBOUND_MS_MAX : SENDER_BACKOFF_MS_MAX);
     sender_start_timer(o, ms + rng_below(o->peers->env->rng, ms));
