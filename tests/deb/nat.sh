@@ -28,6 +28,8 @@ use_cluster()
     *) return 1 ;;
     esac
     size=$(echo "$places" | wc -w)
+    size_option=
+    [ "$size" -eq 3 ] || size_option="--members $size"
     members=$(seq -f etcd-%g "$size" | xargs)
     newcomers=${members#* }
     leaf=etcd-$size # outbound in every layout
@@ -196,12 +198,11 @@ create_cluster()
     join=$(readme_command "Run members behind NAT" 2)
     block $page "Create the cluster" 1 | grep -Fx "$init"
     block $page "Create the cluster" 2 | grep -Fx "$join"
-    [ "$size" -eq 3 ] || init="$init --members $size"
     # shellcheck disable=SC2086 # a list of words
     close_ports $members
     start=$(now)
     # shellcheck disable=SC2086 # a list of words
-    enrol "$init $ssh_option" "$join >/root/joined 2>&1 || { cat /root/joined; false; }" $newcomers
+    enrol "$init $ssh_option $size_option" "$join >/root/joined 2>&1 || { cat /root/joined; false; }" $newcomers
     figure "from init to $size voters" "$start" "$(now)"
     mv "$work/etcd-1/etc/moat/recovery.key" "$work/recovery.key"
     grep -i outbound "$work/$leaf/root/joined"
@@ -337,8 +338,8 @@ nat_restore()
     reinstall $members
     cp "$work/recovery.key" "$work/backup.db" "$work/etcd-1"
     # shellcheck disable=SC2086 # a list of words
-    enrol "$(block members-over-ssh "Restore the cluster" 1)" "$(block members-over-ssh "Restore the cluster" 2)" \
-        $newcomers
+    enrol "$(block members-over-ssh "Restore the cluster" 1) $size_option" \
+        "$(block members-over-ssh "Restore the cluster" 2)" $newcomers
     rm "$work/etcd-1/recovery.key"
     [ -z "$ssh_option" ] || on app sh -ec "$(grep -o 'moat join --renew .*--ssh-route.*' "$work/tokens")"
     has_layout
@@ -347,8 +348,11 @@ nat_restore()
 nat_reachable()
 {
     former=$(member_id "$leaf")
-    at_router "$(cat "$work/$leaf.site")" nft \
-        "add rule ip router forwarded iifname wan tcp dport { $ports } dnat to $(address_of "$leaf")"
+    # The second rule is for a member on the same LAN, which now also connects to the public address.
+    at_router "$(cat "$work/$leaf.site")" nft -f - <<END
+add rule ip router forwarded ip daddr $(public_address "$leaf") tcp dport { $ports } dnat to $(address_of "$leaf")
+add rule ip router out ct status dnat ip saddr 192.168.1.0/24 masquerade
+END
     on "$leaf" timeout 300 sh -ec \
         "$(block $page "Make a member reachable" 1 | sed "s/203.0.113.7/$(public_address "$leaf")/")"
     not is_outbound "$leaf"
