@@ -193,3 +193,15 @@ enrol()
     done
     wait $! || not cat "$work/tokens"
 }
+
+# within SECONDS COMMAND... - like "soon", with another limit.
+within()
+(
+    { set +x; } 2>/dev/null
+    last=$(($(date +%s) + $1))
+    shift
+    until "$@" >"$work/attempt" 2>&1; do
+        [ "$(date +%s)" -lt $last ] || not cat "$work/attempt" || return
+        sleep 2
+    done
+)

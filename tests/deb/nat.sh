@@ -326,7 +326,9 @@ nat_rotate()
     on etcd-1 timeout 300 sh -ec "$(block certificates "$heading" 1)"
     on app timeout 300 sh -ec "$(block certificates "$heading" 2)"
     on etcd-1 timeout 300 sh -ec "$(block certificates "$heading" 4)"
-    soon not ask "$leaf" /version /root/former
+    # The rotation waits for connections with an old certificate. After a router has changed its address, sshd keeps
+    # the client's dead session for up to 150 s.
+    within 300 not ask "$leaf" /version /root/former
     has_layout
 }
 
@@ -348,7 +350,7 @@ nat_restore()
 nat_reachable()
 {
     former=$(member_id "$leaf")
-    # The second rule is for a member on the same LAN, which now also connects to the public address.
+    # The second rule is for hairpin NAT.
     at_router "$(cat "$work/$leaf.site")" nft -f - <<END
 add rule ip router forwarded ip daddr $(public_address "$leaf") tcp dport { $ports } dnat to $(address_of "$leaf")
 add rule ip router out ct status dnat ip saddr 192.168.1.0/24 masquerade

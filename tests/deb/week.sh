@@ -104,18 +104,6 @@ minutes()
     echo $(($1 < longest ? $1 : longest))
 }
 
-# within SECONDS COMMAND... - like "soon", with another limit.
-within()
-(
-    { set +x; } 2>/dev/null
-    last=$(($(date +%s) + $1))
-    shift
-    until "$@" >"$work/attempt" 2>&1; do
-        [ "$(date +%s)" -lt $last ] || not cat "$work/attempt" || return
-        sleep 2
-    done
-)
-
 any_member_serves()
 {
     serves etcd-1 || serves etcd-2 || serves etcd-3
