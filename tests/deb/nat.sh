@@ -164,11 +164,11 @@ has_layout()
 
 doctor_agrees()
 {
-    examine "$1" -w json >"$work/findings" && on "$1" python3 -c 'import json, sys
+    examine "$1" -w json >"$work/findings" || not cat "$work/findings" || return
+    on "$1" python3 -c 'import json, sys
 report = json.load(sys.stdin)
 losses = [",".join(sorted(name[-1] for name in loss)) for loss in report["layout"]["fatal_losses"]]
-sys.exit(report if report["findings"] or losses != sys.argv[1].split() else 0)' "$fatal" <"$work/findings" ||
-        not cat "$work/findings"
+sys.exit(report if report["findings"] or losses != sys.argv[1].split() else 0)' "$fatal" <"$work/findings"
 }
 
 close_ports()
