@@ -20,6 +20,8 @@ struct move_facts {
     enum member_location location;
     bool is_learner;
     size_t other_voters, other_voters_up;
+    bool links_others; /* some running voters do not count as up, because only this member links
+                          them */
 };
 
 enum move_refusal {

@@ -175,7 +175,8 @@ static struct move_facts read_facts(struct move *m)
                          &(struct err){0});
     const struct other_voters others = membership_count(m->n, &m->list, m->self.id);
     f.other_voters = others.count;
-    f.other_voters_up = others.up;
+    f.other_voters_up = others.outbound > 0 ? others.linked : others.up;
+    f.links_others = f.other_voters_up < others.up;
     return f;
 }
 
@@ -205,7 +206,9 @@ static enum rc check_move(struct move *m)
                        "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
                        m->next.name, voters / 2 + 1, voters,
                        voters == 2 ? "first add a third with `moat invite --member`"
-                                   : "first start the members that are down");
+                       : facts.links_others
+                           ? "first make an outbound member reachable with `moat join --address`"
+                           : "first start the members that are down");
     case MOVE_NEEDS_CA:
         return refuse_without_ca(m);
     }

@@ -45,7 +45,9 @@ def star_leaves(scratch):
     before = term(site, "one")
     refused(site, "one", "moat leave --yes", "lose its quorum", "cannot connect to each other",
             "moat invite --member")
-    same(term(site, "one"), before, "a refused leave has caused an election")
+    refused(site, "one", "moat init --address 10.0.0.9 --behind-nat", "would cost the quorum",
+            "make an outbound member reachable")
+    same(term(site, "one"), before, "a refused command has caused an election")
 
     site.sh("three", "systemctl stop moat")
     site.copy("three", "copy")
