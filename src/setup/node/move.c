@@ -130,8 +130,10 @@ static enum rc find_cluster(struct move *m)
     if (m->alone)
         return RC_OK;
     add_voters(m, false);
-    if (m->others.n == 0) /* an outbound member's LAN address may lead to a stranger */
+    const size_t reachable = m->others.n;
+    if (reachable == 0) /* an outbound member's LAN address may lead to a stranger */
         add_voters(m, true);
+    const bool is_centre = reachable == 0 && m->others.n > 0;
     add_others(m, m->client.settings.endpoints, m->client.settings.endpoints_n);
     enum rc rc = m->others.n > 0 ? connect_to(m, m->others, false) : RC_TIMEOUT;
     if (renew_explain(&m->client, m->c.calls.lost.text, NULL) != RC_OK ||
@@ -142,6 +144,13 @@ static enum rc find_cluster(struct move *m)
                        local.name, m->client.dir, node_leave_command(n));
     if (rc == RC_OK)
         return RC_OK;
+    if (is_centre && !n->plan.outbound)
+        return err_set(
+            &m->s->err, RC_TIMEOUT,
+            "%s cannot move, because the other members are outbound, and would not learn "
+            "its new address: first make an outbound member reachable with `moat join "
+            "--address`",
+            local.name);
     return err_set(&m->s->err, RC_TIMEOUT, "%s cannot move, because the other members %s%s",
                    local.name, *m->c.calls.lost.text ? "do not answer: " : "have no quorum",
                    m->c.calls.lost.text);

@@ -45,7 +45,7 @@ def star_leaves(scratch):
     before = term(site, "one")
     refused(site, "one", "moat leave --yes", "lose its quorum", "cannot connect to each other",
             "moat invite --member")
-    refused(site, "one", "moat init --address 10.0.0.9 --behind-nat", "would cost the quorum",
+    refused(site, "one", "moat init --address 10.0.0.9 --behind-nat", "would not learn its new",
             "make an outbound member reachable")
     same(term(site, "one"), before, "a refused command has caused an election")
 
