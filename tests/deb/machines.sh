@@ -109,6 +109,8 @@ link add switch up address 02:00:00:00:01:01 type bridge
 address add 192.168.1.1/24 dev switch
 END
     at_router "$1" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
+    # With br_netfilter, a packet that hairpin NAT returns to its sender would be bridged, and then dropped.
+    at_router "$1" sh -c 'cd /proc/sys/net; [ ! -d bridge ] || echo 0 >bridge/bridge-nf-call-iptables'
     at_router "$1" nft -f - <<END
 table ip router {
     chain forwarded { type nat hook prerouting priority -100; }
