@@ -115,6 +115,8 @@ static void test_urls_must_name_one_host_that_the_invitation_allows(void **state
         {"https://b:1", "https://b:2", "B", RC_OK},
         {"https://[fd00::2]:1", "https://127.0.0.1:2", "fd00:0::2", RC_OK},
         {"https://b:1", "https://b:2", "c", RC_INVALID},
+        {"https://b.moat.invalid:1", "https://10.0.0.2:2", "", RC_OK},
+        {"https://c.moat.invalid:1", "https://10.0.0.2:2", "", RC_INVALID},
         {"https://b:1", "https://c:2", "", RC_INVALID},
         {"http://b:1", "https://b:2", "", RC_INVALID},
         {"https://b", "https://b:2", "", RC_INVALID},
@@ -125,7 +127,8 @@ static void test_urls_must_name_one_host_that_the_invitation_allows(void **state
         {"https://b,c=d:1", "https://b,c=d:2", "", RC_INVALID},
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
-        if (grant_check_urls(cases[i].peer, cases[i].client, cases[i].bound, NULL) != cases[i].rc)
+        if (grant_check_urls("b", cases[i].peer, cases[i].client, cases[i].bound, NULL) !=
+            cases[i].rc)
             fail_msg("%s %s", cases[i].peer, cases[i].client);
 }
 
