@@ -10,6 +10,7 @@
 #include "core/os/lock.h"
 #include "core/os/nss.h"
 #include "core/text/json_write.h"
+#include "core/text/outbound.h"
 #include "core/text/url_split.h"
 #include "core/x509/pkcs8.h"
 #include "core/x509/template.h"
@@ -42,6 +43,7 @@ struct user_join {
     const char *pending; /* the file .invitation-ID */
     struct joining_hub *hub;
     const char *pending_ssh; /* the SSH key, until the client directory has it */
+    bool has_outbound;       /* the member list has URLs that other programs cannot use */
     int lock;
     struct pki_key *key;
     struct profile_contents contents;
@@ -264,6 +266,17 @@ static enum rc enrol_at_hub(struct user_join *c)
     return RC_OK;
 }
 
+static bool has_outbound_member(struct user_join *c)
+{
+    struct pb_member_list_response list;
+    if (newcomer_list_members(c->j->newcomer, &c->s->arena, &list, &(struct err){0}) != RC_OK)
+        return false;
+    for (size_t i = 0; i < list.members_n; i++)
+        if (outbound_in_urls(list.members[i].peer_urls, list.members[i].peer_urls_n))
+            return true;
+    return false;
+}
+
 static enum rc enrol(struct user_join *c)
 {
     struct joining *j = c->j;
@@ -284,6 +297,7 @@ static enum rc enrol(struct user_join *c)
             ;
     if (rc == RC_OK)
         rc = store_answer(c, &a);
+    c->has_outbound = rc == RC_OK && has_outbound_member(c);
     if (rc == RC_OK) /* without the receipt, the token is withdrawn when it expires */
         (void)!newcomer_send_receipt(j->newcomer, &(struct err){0});
     if (rc == RC_PERMISSION && is_enrolled(c, false)) {
@@ -367,7 +381,7 @@ static enum rc print_usage(struct user_join *c, const char *old_id)
     setup_say("  etcd3:");
     setup_say("    protocol: https");
     setup_say("    hosts: [%s]", hosts);
-    if (c->hub || is_local)
+    if (c->hub || is_local || c->has_outbound)
         setup_say("    use_proxies: true");
     setup_say("    cacert: %s", yaml_text(s, p.servers));
     setup_say("    cert: %s", yaml_text(s, p.cert));

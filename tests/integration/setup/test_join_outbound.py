@@ -61,8 +61,8 @@ def star(scratch):
     for program in (*joins, init):
         same(program.ends(2 * WAIT_S), 0, program.log())
     ports = "TCP port 22" if site.over_ssh else "TCP ports 2379 and 2380"
-    has(joins[0].log(), "two is an outbound member", f"cannot reach {ports} at 192.168.1.10",
-        "moat join --address 192.168.1.10", "If one is lost, the cluster stops")
+    joins[0].logs("two is an outbound member", f"cannot reach {ports} at 192.168.1.10",
+                  "moat join --address 192.168.1.10", "If one is lost, the cluster stops")
     has(joins[0].log() + joins[1].log(), "The member one could not connect to this machine at 192.168.1.10:")
     same(json.loads(site.sh("three", "cat result"))["outbound"], True)
     same(members(site, "one"), voters(*STAR))
@@ -130,7 +130,7 @@ def changed_address(scratch):
 
     move = site.start("three", "moat join --address 192.168.1.77")
     same(move.ends(4 * WAIT_S), 1, move.log())
-    has(move.log(), "three is still an outbound member", "at 192.168.1.77")
+    move.logs("three is still an outbound member", "at 192.168.1.77")
     has(site.sh("one", "moat ctl member list"), "https://three.moat.invalid:2379,https://192.168.1.77:2379")
     check("192.168.1.77" in issuer_hosts(site, "three"), "the issuer lacks the new LAN address")
     check(OWN in endpoints(site, "three"), "the client directory lacks its own member")

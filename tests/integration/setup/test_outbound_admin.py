@@ -69,7 +69,7 @@ def star(scratch):
     site = build(scratch, STAR, app="a", three=("b", "192.168.1.20"), stranger=("a", "192.168.1.20"))
     path = site.lab.write("/run/lab/stranger.py", STRANGER)
     stranger = site.start("stranger", f"{sys.executable} {path}").logs("listening")
-    enrol(site, "app")
+    has(enrol(site, "app"), "use_proxies: true")
     for host in (*STAR, "app"):
         administer(site, STAR, host)
     use_other_tools(site, "app", "three")

@@ -55,3 +55,12 @@ def stranger(scratch):
     seen = site.sshd["stranger"].log() + site.log("stranger")
     check("user moat-forward 192.168.1.10" not in seen and "two.moat.invalid" not in seen,
           "the stranger has seen a login or a certificate:\n", seen)
+
+
+@both_routes("outbound members find a centre with a DNS name after its IP address has changed", tier="soak")
+def centre_moves(scratch):
+    site = lay_out(scratch, STAR)
+    form(site, *STAR, options="--address one --behind-nat")
+    site.sh("one", "ip address del 10.0.0.1/24 dev eth && ip address add 10.0.0.9/24 dev eth")
+    site.lab.sh("hosts=$(sed 's/^10.0.0.1 one$/10.0.0.9 one/' /etc/hosts) && echo \"$hosts\" >/etc/hosts")
+    all_serve(site, *STAR)
