@@ -43,7 +43,9 @@ def outgrown_copy(scratch):
     members = db.scale(*db.pods)
     first.stop()
     db.put(db.pods[1], "later", "kept")
-    for text, reason in (("", "lists no members"), (old_file, "had other members")):
+    # The server says that its cluster "had other members" if a request for its report arrives first. If
+    # a member's history arrives first, it stops with lost data, and asks to list "its other members".
+    for text, reason in (("", "lists no members"), (old_file, " other members")):
         first.replace_volume(copy)
         first.receive(text)
         first.spawn().waits(reason)
