@@ -108,7 +108,8 @@ def undone_join(scratch):
     invitation = invite(site, "--member --standby")
     site.sh("two", "nft 'add table ip cut; add chain ip cut in { type filter hook input priority 0; }; "
                    f"add rule ip cut in ip saddr {site.address('one')} tcp dport 22 drop'")
-    site.start("two", f"moat join {invitation['token']}").logs("is catching up")
+    join = f"moat join {invitation['token']} --address {site.address('two')}"  # never an outbound member
+    site.start("two", join).logs("is catching up")
     site.sh("two", "cp -r /etc/moat/pki /etc/moat/client .")
     tunnel = site.start("two", f"ssh -vN {SSH_OPTIONS} -i client/key.pem -L 12379:127.0.0.1:2379 "
                                f"moat-forward@{site.address('one')}").logs("Entering interactive session")
