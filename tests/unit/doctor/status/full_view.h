@@ -33,7 +33,7 @@ static inline void full_view(struct slice text, double number, struct view *v)
         v->members[id - 1].outbound = id % 4 != 1;
     }
     for (size_t i = 0; i < text.n && i < VIEW_WEAKNESSES_BYTES - 1; i++)
-        v->network.weaknesses[i] = (char)text.p[i];
+        v->network.weaknesses[i] = text.p[i] ? (char)text.p[i] : ' '; /* it is a C string */
     v->network.analysed = true;
     v->network.move = (struct view_move){"of the link to", 1, 2, 3, UINT64_MAX};
     /* The longest fix that is still shown is the worst case, so the fixes get shorter. */
