@@ -146,10 +146,11 @@ void deadlines_step(struct cluster *c)
 /* ---- Leases ---- */
 
 /* A grant counts as a renewal. That of a former leader cannot shorten the new leader's deadline. */
-static void note_renewal(struct cluster *c, const struct promise *p, bool by_newest_leader)
+static void note_renewal(struct cluster *c, const struct promise *p, uint64_t deadline_ns,
+                         bool by_newest_leader)
 {
     struct deadline *d = deadline_of(c, p);
-    d->latest_ns = max_u64(by_newest_leader ? 0 : d->latest_ns, c->now_ns + ttl_ns(p));
+    d->latest_ns = max_u64(by_newest_leader ? 0 : d->latest_ns, deadline_ns);
     d->had_grace = false;
     if (by_newest_leader)
         d->begun_term = c->deadlines.term;
@@ -198,6 +199,8 @@ void deadlines_observe(struct site *s)
 {
     struct cluster *c = s->c;
     struct deadlines *all = &c->deadlines;
+    const uint64_t observed_ns = s->observed_ns;
+    s->observed_ns = c->now_ns;
     bool has_led = s->expires_leases; /* it may have renewed a lease before it stepped down */
     s->expires_leases = state_lessor(s->node.state)->leading;
     if ((!has_led && !s->expires_leases) || c->losses.unjudged)
@@ -214,8 +217,10 @@ void deadlines_observe(struct site *s)
         const struct lease *lease = p->id ? leases_find(state_leases(s->node.state), p->id) : NULL;
         if (!lease || lease->granted != p->granted)
             continue;
-        if (!lease->term.assumed && lease->term.deadline_ns == c->now_ns + ttl_ns(p))
-            note_renewal(c, p, leads);
+        /* A renewal can also follow the last turn at the same instant. */
+        const uint64_t ns = lease->term.deadline_ns;
+        if (!lease->term.assumed && (ns == c->now_ns + ttl_ns(p) || ns == observed_ns + ttl_ns(p)))
+            note_renewal(c, p, ns, leads);
         if (leads)
             check_deadline(s, p, lease);
     }

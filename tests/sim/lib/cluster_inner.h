@@ -131,8 +131,9 @@ struct site {
     bool is_copy;     /* another site has the same member ID; a copy also counts as `lost` */
     bool has_started; /* this process has finished its start (clone.h) before it reopened */
     uint64_t opened_ns;
-    uint64_t verdict_ns; /* the first answer to a hello since then, or 0 */
-    uint64_t told_ns;    /* when it was last told that it is a copy */
+    uint64_t observed_ns; /* the last call of deadlines_observe */
+    uint64_t verdict_ns;  /* the first answer to a hello since then, or 0 */
+    uint64_t told_ns;     /* when it was last told that it is a copy */
     struct site *told_by;
     const char *name;
     char address[32];
