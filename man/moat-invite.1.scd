@@ -47,7 +47,7 @@ policy.yaml, the attendant refuses commands from clients. It then also refuses t
 	Remove this member now, revoke its certificates and delete its user. The new member gets the removed member's name,
 	unless *moat join* is given *--name*. *--replace* does not remove a member that is still connected to the cluster.
 	*--replace* also accepts a member's ID, or the name of a member that was already removed. Repeating
-	*moat invite --replace* prints the same token.
+	*moat invite --replace* prints the same token, unless all members in the token have moved.
 
 *--standby*
 	Make the member a _standby_: it stays a learner, with all data but no vote, until you run *moat ctl member promote*.

@@ -177,6 +177,19 @@ static bool is_open(const struct turn *t, const struct invitation *i)
     return i->state == INVITATION_OPEN && *i->token && !i->cancelled && t->now_s < i->expires_s;
 }
 
+/* A token that would be shown again must still lead to a member, which may have moved since. */
+static enum rc cancel_if_outdated(struct turn *t, struct invitation *i)
+{
+    AUTO(token_fini) struct token token = {0};
+    if (!is_open(t, i) || token_parse(slice_str(i->token), &token, &(struct err){0}) != RC_OK)
+        return RC_OK;
+    for (size_t k = 0; k < token.endpoints_n; k++)
+        if (texts_contain(t->cluster.endpoints, token.endpoints[k]))
+            return RC_OK;
+    i->cancelled = true;
+    return invitation_save(t->a->opt.dir, i, t->err);
+}
+
 /* A member can be replaced only once, so repeating the command gives the same token. */
 static struct invitation *find_same_replacement(const struct turn *t,
                                                 const struct invitation_terms *terms)
@@ -223,6 +236,10 @@ static enum rc invite(struct turn *t, const struct invitation_terms *given, stru
     if (rc != RC_OK)
         return rc;
     struct invitation *same = find_same_replacement(t, &terms);
+    rc = same ? cancel_if_outdated(t, same) : RC_OK;
+    if (rc != RC_OK)
+        return rc;
+    same = same && !same->cancelled ? same : NULL;
     const char *id = same ? same->id : NULL;
     struct invitations now = {0};
     rc = !same ? create(t, &terms, &id) : same->prepared ? RC_OK : admit_prepare(t, same);
@@ -293,7 +310,9 @@ static enum rc invite_founders(struct turn *t, unsigned members, int64_t valid_s
     }
     for (size_t k = 0; k < t->list.n && rc == RC_OK; k++) {
         struct invitation *i = &t->list.v[k];
-        if (!is_pending_founder(i, t->now_s))
+        if (is_pending_founder(i, t->now_s))
+            rc = cancel_if_outdated(t, i);
+        if (rc != RC_OK || !is_pending_founder(i, t->now_s))
             continue;
         expected += !members_with_url(t, i->request.peer_url);
         rc = i->prepared ? RC_OK : admit_prepare(t, i);
