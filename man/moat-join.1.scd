@@ -54,17 +54,18 @@ gets a hash. A new member becomes outbound in these cases, unless you give *--ad
 or the token is from *moat invite --host*:
 
 - A running member has not connected to its peer port, or over SSH to its sshd, within 4 seconds. The wait is 13
-  seconds for a member in the same subnet, and for a replacement over SSH.
+  seconds for a member in the same subnet, for a replacement over SSH, and if another member has connected.
 - Its address is private, and the cluster has outbound members, but none of them has connected within 13 seconds.
+- The cluster does not use SSH, and a member on the same LAN has the address of a router that forwards its ports.
 - A running member has the same peer URL, or an outbound member has the same LAN address.
 - The cluster uses SSH, and no sshd runs on this machine. Other outbound members on the LAN then cannot connect to it.
 
 *moat join* prints the cause, and which loss would stop the cluster. The cluster refuses an outbound member while a
 member or the CA's machine runs a release before 0.6.
 
-*moat join --address* _HOST_ makes an outbound member reachable. If the other members do not connect within 20 seconds,
-the member becomes outbound again, and the command fails. If _HOST_ is an IP address of this machine, it is then the
-member's new LAN address.
+*moat join --address* _HOST_ makes an outbound member reachable. If a running voter does not connect within 20 seconds,
+the member becomes outbound again, and the command fails. If the machine has lost its LAN address, and _HOST_ is a
+private address of this machine, the command only changes the LAN address.
 
 Tokens and client directories list only the reachable members. On an outbound member's machine, the client directory
 also lists 127.0.0.1, so a new LAN address stops neither the member nor *moat ctl*. The member's certificates cover the

@@ -302,7 +302,8 @@ int moat_join(struct cli *cli)
     if (cli->args.n == 0 && flag_changed(&cli->flags, "to"))
         return cli_usage_error(cli, "--to needs a token");
     if (cli->args.n == 0 && flag_changed(&cli->flags, "listen") && !flag_bool(&cli->flags, "ssh"))
-        return cli_usage_error(cli, "--listen needs a token, or --ssh on an enrolled client");
+        return cli_usage_error(cli, "--listen is for a cluster over SSH, and needs a token, or "
+                                    "--ssh on an enrolled client");
     if (flag_bool(&cli->flags, "unprivileged") &&
         (!flag_bool(&cli->flags, "renew") ||
          first_given(cli, (const char *const[]){"endpoints", "ssh-route", "trust", NULL})))

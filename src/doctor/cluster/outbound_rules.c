@@ -101,7 +101,8 @@ const char *say_open_outbound_link(const struct exam *e, const struct survey_mem
     if (layout_is_outbound(to->listed))
         return say(e,
                    "let %s (%s) and %s (%s) reach each other's %s on their LAN, as they did "
-                   "before; check the firewalls of both machines",
+                   "before; check the firewalls of both machines. If an address has changed, run "
+                   "there: moat join --address NEW-ADDRESS",
                    name, say_lan_host(e, from), other, say_lan_host(e, to), port);
     if (error)
         return say_admit(e, to, error);

@@ -97,6 +97,12 @@ static enum rc check_host(struct turn *t, const struct ca_dir *ca, const char *m
         strcmp(host, member_url_outbound_host(member, &t->calls.arena)) != 0)
         return err_set(t->err, RC_INVALID,
                        "%s is reserved for outbound members: choose another --address", host);
+    const char *outbound = issuers_find_holder(ca, host, ISSUERS_OUTBOUND, member);
+    if (outbound)
+        return err_set(t->err, RC_INVALID,
+                       "%s is the LAN address in the certificate of the outbound member %s: choose "
+                       "another --address, such as the router's public address with --behind-nat",
+                       host, outbound);
     for (size_t k = 0; k < ca->issued.n; k++) {
         const struct issued *i = &ca->issued.v[k];
         if (i->cert && ca_is_valid(ca, i) && ca_issuer_of(ca, i)->role == CA_ROLE_MEMBERS &&

@@ -93,6 +93,16 @@ static enum rc check_name_is_free(struct turn *t, const struct ca_dir *ca,
         name, name);
 }
 
+/* An outbound member's host identifies the member, whatever the port is. */
+static bool is_same_peer(const char *url, const char *other)
+{
+    struct address a;
+    struct address b;
+    return strcasecmp(url, other) == 0 ||
+           (outbound_is_url(slice_str(url)) && member_url_parse(url, &a, NULL) == RC_OK &&
+            member_url_parse(other, &b, NULL) == RC_OK && ip_is_same_host(a.name, b.name));
+}
+
 static enum rc check_url_is_free(struct turn *t, const struct invitation *own, const char *url,
                                  struct err *refusal)
 {
@@ -102,7 +112,7 @@ static enum rc check_url_is_free(struct turn *t, const struct invitation *own, c
                                          : turn_printf(t, "%" PRIx64, m->id);
     for (size_t k = 0; k < t->list.n; k++) {
         const struct invitation *i = &t->list.v[k];
-        if (i != own && is_in_progress(i) && strcasecmp(i->request.peer_url, url) == 0)
+        if (i != own && is_in_progress(i) && is_same_peer(i->request.peer_url, url))
             holder = i->request.name;
     }
     if (!holder)

@@ -196,6 +196,12 @@ enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
     return rc;
 }
 
+enum rc newcomer_get_level(struct newcomer *n, struct arena *arena, struct pb_level_response *out)
+{
+    AUTO(calls_fini) struct calls c = {.client = n->client, .retry = CALLS_RETRY_UNAVAILABLE};
+    return calls_run_in(&c, METHOD_LEVEL_GET, &(struct pb_level_request){0}, arena, out);
+}
+
 /* ---- The request ---- */
 
 static const char *keep(struct newcomer *n, const char *text)

@@ -37,6 +37,9 @@ const char *newcomer_endpoint(const struct newcomer *n);
 /* List the cluster's members, in the arena. */
 MUST_USE enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
                                        struct pb_member_list_response *out, struct err *err);
+/* Read the feature levels, which also show which members run. */
+MUST_USE enum rc newcomer_get_level(struct newcomer *n, struct arena *arena,
+                                    struct pb_level_response *out);
 
 struct newcomer_request {
     const struct pki_key *client_key; /* the client directory's key; it identifies the newcomer */

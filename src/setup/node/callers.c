@@ -111,6 +111,14 @@ static void note_connection(struct watch *w, const char *connection, struct aren
         texts_add(&w->unknown, &w->arena, source);
 }
 
+/* Such a member is on this LAN, and has a forwarded address. Without SSH, the two servers would
+ * reject each other's source addresses. */
+static bool is_behind_same_nat(const struct watch *w, const struct caller *m)
+{
+    return w->opt->listens && host_is_private(w->opt->address) && w->unknown.n > 0 &&
+           host_is_on_link(w->unknown.v[0]) && !host_is_on_link(m->addresses.v[0]);
+}
+
 /* The address of an outbound member's NAT is not known, so any unknown source counts for those
  * members. They are needed only at a private address, which may exist in one site alone. Without
  * outbound members, an unknown source is probably a member that has several addresses. */
@@ -118,8 +126,10 @@ static const char *find_missing(const struct watch *w, uint64_t *wait_ms)
 {
     const struct caller *missing = NULL;
     size_t count = 0;
+    bool has_seen_any = false;
     *wait_ms = CALLERS_LONG_WAIT_MS;
     for (const struct caller *m = w->reachable; m < w->reachable + w->reachable_n; m++) {
+        has_seen_any = has_seen_any || m->seen;
         if (m->seen || m->addresses.n == 0)
             continue;
         count++;
@@ -127,10 +137,24 @@ static const char *find_missing(const struct watch *w, uint64_t *wait_ms)
         if (!w->opt->waits_long && !host_is_on_link(m->addresses.v[0]))
             *wait_ms = CALLERS_WAIT_MS;
     }
-    if (missing && (w->outbound || count > w->unknown.n))
+    if (has_seen_any) /* the missing member may have died */
+        *wait_ms = CALLERS_LONG_WAIT_MS;
+    if (missing && (w->outbound || count > w->unknown.n || is_behind_same_nat(w, missing)))
         return missing->host;
     const bool needs_outbound = w->reachable_n > 0 && host_is_private(w->opt->address);
     return needs_outbound && w->unknown.n == 0 ? w->outbound : NULL;
+}
+
+/* Return a missing member that still runs, or NULL. */
+static const char *confirm_missing(struct watch *w, const char *missing)
+{
+    while (missing && !w->opt->is_running(w->opt->arg, missing)) {
+        for (struct caller *m = w->reachable; m < w->reachable + w->reachable_n; m++)
+            m->seen = m->seen || m->host == missing;
+        w->outbound = w->outbound == missing ? NULL : w->outbound;
+        missing = find_missing(w, &(uint64_t){0});
+    }
+    return missing;
 }
 
 static const char *watch_connections(struct watch *w)
@@ -146,7 +170,7 @@ static const char *watch_connections(struct watch *w)
             note_connection(w, connections.v[i], &scratch);
         const char *missing = find_missing(w, &wait_ms);
         if (!missing || waited_ms >= wait_ms)
-            return missing;
+            return confirm_missing(w, missing);
     }
 }
 

@@ -9,7 +9,8 @@
 #include "core/text/fields.h"
 
 /* The wait covers three SYN packets. It is longer for a member that probably has no NAT between it
- * and this machine, and then also covers the pause between two SSH logins. */
+ * and this machine, and then also covers the pause between two SSH logins, and the time until the
+ * cluster notices that a member has died. */
 #define CALLERS_WAIT_MS      4000u
 #define CALLERS_LONG_WAIT_MS 13000u
 
@@ -19,6 +20,9 @@ struct callers {
     bool listens;        /* nothing else listens on the port, so callers_await does */
     bool waits_long;     /* the members may still pause after failed logins to this address */
     struct texts before; /* set by callers_begin */
+    /* Asks the cluster whether the member with this peer host still runs. */
+    bool (*is_running)(void *arg, const char *host);
+    void *arg;
 };
 
 /* Note the connections that exist before the cluster knows the newcomer. */

@@ -18,9 +18,7 @@
 #define REQUESTS_MAX 20 /* with other names or ports, because other newcomers took them */
 #define STARTS_MAX   10 /* with a newer list of members, because other newcomers were added */
 
-#define UPGRADE_ADVICE                                                                             \
-    "upgrade moat where the CA is and on all members, because the CA's release admits no "         \
-    "outbound member."
+#define UPGRADE_ADVICE "upgrade moat to 0.6 or later on the CA's machine and on all members."
 
 struct member_join {
     struct joining *j;

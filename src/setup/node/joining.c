@@ -1,6 +1,8 @@
 #include "setup/node/joining.h"
 
 #include "core/base/secret.h"
+#include "setup/authority/member_url.h"
+#include "setup/node/host.h"
 #include "ssh/client/bastion.h"
 
 #define QUIET_MS 3000u /* a wait that is shorter than this is not explained */
@@ -41,6 +43,21 @@ static enum rc open_route(struct joining *j)
     return rc == RC_OK ? bastion_open(j->loop.io, &ssh, &j->s.err) : rc;
 }
 
+static void advise_if_behind_nat(struct joining *j)
+{
+    struct address member;
+    if (j->token.endpoints_n != 1 ||
+        member_url_parse(j->token.endpoints[0], &member, NULL) != RC_OK ||
+        !host_is_private(member.name) || host_is_on_link(member.name))
+        return;
+    setup_advise(&j->s,
+                 "%s is a private address in another network. If that machine is behind NAT, "
+                 "create the cluster on a machine that all others can reach.",
+                 member.name);
+    setup_advise(&j->s, "Or forward its ports at the router, and get new tokens there with: moat "
+                        "init --address PUBLIC_ADDRESS --behind-nat");
+}
+
 enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_id,
                         const char *ssh_hostkey)
 {
@@ -58,6 +75,8 @@ enum rc joining_connect(struct joining *j, const char *ssh_url, const char *ssh_
         rc = open_route(j);
     if (rc == RC_OK)
         rc = newcomer_connect(&j->loop, &j->token, &j->newcomer, err);
+    if (rc == RC_TIMEOUT && !*ssh_url)
+        advise_if_behind_nat(j);
     if (rc != RC_OK)
         joining_disconnect(j);
     return rc;

@@ -1,5 +1,6 @@
 #include "setup/node/membership.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/text/outbound.h"
 #include "setup/node/host.h"
@@ -156,20 +157,47 @@ static bool is_outbound(const struct pb_member *m)
     return outbound_in_urls(m->peer_urls, m->peer_urls_n);
 }
 
-/* Count the voters other than `self` to which the member is connected, including the member. */
-static size_t count_links(struct node *n, const struct pb_member_list_response *list, uint64_t self,
-                          const struct pb_member *m)
+bool membership_has_outbound(const struct pb_member_list_response *list)
+{
+    for (size_t i = 0; i < list->members_n; i++)
+        if (is_outbound(&list->members[i]))
+            return true;
+    return false;
+}
+
+/* A member that does not answer appears to have no links. */
+static struct pb_diagnose_response ask_links(struct node *n, const struct pb_member *m)
 {
     struct pb_diagnose_response seen;
     const struct membership_call ask = {METHOD_DIAGNOSE, &(struct pb_diagnose_request){0}, &seen,
                                         MEMBERSHIP_ASK_MS};
+    const bool answers =
+        m->client_urls_n > 0 && membership_call(n, m->client_urls, ask, NULL) == RC_OK;
+    return answers ? seen : (struct pb_diagnose_response){0};
+}
+
+static bool has_link(const struct pb_diagnose_response *seen, uint64_t to)
+{
+    for (size_t k = 0; k < seen->peers_n; k++)
+        if (seen->peers[k].id == to && seen->peers[k].connected)
+            return true;
+    return false;
+}
+
+bool membership_is_linked(struct node *n, const struct pb_member *from, uint64_t to)
+{
+    const struct pb_diagnose_response seen = ask_links(n, from);
+    return has_link(&seen, to);
+}
+
+/* Count the voters other than `self` to which the member is connected, including the member. */
+static size_t count_links(struct node *n, const struct pb_member_list_response *list, uint64_t self,
+                          const struct pb_member *m)
+{
+    const struct pb_diagnose_response seen = ask_links(n, m);
     size_t count = 1;
-    if (membership_call(n, m->client_urls, ask, NULL) != RC_OK)
-        return count;
-    for (size_t i = 0; i < list->members_n; i++)
-        for (size_t k = 0; k < seen.peers_n; k++)
-            count += seen.peers[k].id == list->members[i].id && seen.peers[k].id != self &&
-                     seen.peers[k].connected && !list->members[i].is_learner;
+    for (const struct pb_member *to = list->members; to < list->members + list->members_n; to++)
+        count += to->id != self && !to->is_learner && has_link(&seen, to->id);
     return count;
 }
 
@@ -177,7 +205,7 @@ struct other_voters membership_count(struct node *n, const struct pb_member_list
                                      uint64_t self)
 {
     struct other_voters v = {.down = ""};
-    const struct pb_member *reachable = NULL;
+    const bool has_outbound = membership_has_outbound(list);
     for (const struct pb_member *m = list->members; m && m < list->members + list->members_n; m++) {
         struct pb_status_response status;
         if (m->id == self || m->is_learner)
@@ -190,17 +218,13 @@ struct other_voters membership_count(struct node *n, const struct pb_member_list
         }
         v.up++;
         v.leader = status.leader;
-        reachable = is_outbound(m) ? reachable : m;
-        const size_t links = reachable ? 0 : count_links(n, list, self, m);
-        if (links > v.linked) {
+        const size_t links = has_outbound ? count_links(n, list, self, m) : v.up;
+        if (links > v.linked || (links == v.linked && !is_outbound(m))) {
             v.linked = links;
             v.available = m;
         }
     }
-    if (reachable) { /* every member can connect to it */
-        v.linked = v.up;
-        v.available = reachable;
-    }
+    v.linked = min_u64(v.linked, v.up);
     return v;
 }
 

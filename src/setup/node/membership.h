@@ -52,6 +52,10 @@ struct other_voters {
 struct other_voters membership_count(struct node *n, const struct pb_member_list_response *list,
                                      uint64_t self);
 
+bool membership_has_outbound(const struct pb_member_list_response *list);
+/* Ask a member whether it is connected to the member `to`. */
+bool membership_is_linked(struct node *n, const struct pb_member *from, uint64_t to);
+
 /* With -w json, print the running member's result now. */
 void membership_report(struct node *n);
 

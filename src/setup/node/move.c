@@ -17,6 +17,7 @@
 #include "setup/node/jobs.h"
 #include "setup/node/locate.h"
 #include "setup/node/membership.h"
+#include "setup/node/ports.h"
 #include "setup/node/preflight.h"
 #include "setup/node/server.h"
 #include "setup/node/ssh.h"
@@ -34,8 +35,9 @@ struct move {
     struct connection c;  /* to the other voters, or to the running server of the only voter */
     struct pb_member_list_response list;
     struct pb_member self;
-    bool alone;        /* no other member votes */
-    bool is_unreached; /* the other members have not connected to the new address */
+    bool alone;           /* no other member votes */
+    bool is_unreached;    /* the other members have not connected to the new address */
+    const char *unlinked; /* the name of a running voter that has not, or NULL */
     struct url_list others;
     struct buf key, config;
     const char *issuer_cert, *server_cert, *route, *ssh_host;
@@ -156,11 +158,30 @@ static enum rc find_cluster(struct move *m)
                    m->c.calls.lost.text);
 }
 
-static bool is_connected(struct move *m, uint64_t id)
+/* Behind NAT, an address may work from one site only, so each running voter is asked. */
+static bool is_connected(struct move *m)
 {
     struct pb_level_response level = {0};
     enum rc rc = calls_run(&m->c.calls, METHOD_LEVEL_GET, &(struct pb_level_request){0}, &level);
-    return rc == RC_OK && attendant_sees_member(&level, id, NULL);
+    m->unlinked = NULL;
+    if (rc != RC_OK || !attendant_sees_member(&level, m->self.id, NULL))
+        return false;
+    if (m->next.outbound ||
+        (!text_is_set(m->next.returns_to) && !membership_has_outbound(&m->list)))
+        return true;
+    for (size_t i = 0; i < m->list.members_n && !m->unlinked; i++) {
+        const struct pb_member *one = &m->list.members[i];
+        if (one->id != m->self.id && !one->is_learner &&
+            attendant_sees_member(&level, one->id, NULL) &&
+            !membership_is_linked(m->n, one, m->self.id))
+            m->unlinked = arena_string(&m->s->arena, one->name);
+    }
+    return !m->unlinked;
+}
+
+static const char *describe_unlinked(struct move *m)
+{
+    return m->unlinked ? setup_text(m->s, "the member %s", m->unlinked) : "the other members";
 }
 
 static struct move_facts read_facts(struct move *m)
@@ -184,7 +205,7 @@ static struct move_facts read_facts(struct move *m)
                          &(struct err){0});
     const struct other_voters others = membership_count(m->n, &m->list, m->self.id);
     f.other_voters = others.count;
-    f.other_voters_up = others.outbound > 0 ? others.linked : others.up;
+    f.other_voters_up = others.linked;
     f.links_others = f.other_voters_up < others.up;
     return f;
 }
@@ -211,13 +232,14 @@ static enum rc check_move(struct move *m)
     case MOVE_NOT_HERE:
         return locate_check_not_copy(m->n, facts.location);
     case MOVE_LOSES_QUORUM:
-        return err_set(&m->s->err, RC_INVALID,
-                       "moving %s would cost the quorum, which needs %zu of the %zu voters: %s",
-                       m->next.name, voters / 2 + 1, voters,
-                       voters == 2 ? "first add a third with `moat invite --member`"
-                       : facts.links_others
-                           ? "first make an outbound member reachable with `moat join --address`"
-                           : "first start the members that are down");
+        return err_set(
+            &m->s->err, RC_INVALID,
+            "moving %s would cost the quorum, which needs %zu of the %zu voters: %s", m->next.name,
+            voters / 2 + 1, voters,
+            voters == 2 ? "first add a third with `moat invite --member`"
+            : facts.links_others
+                ? "first connect the other voters to each other, as `moat doctor` advises"
+                : "first start the members that are down");
     case MOVE_NEEDS_CA:
         return refuse_without_ca(m);
     }
@@ -303,6 +325,16 @@ static enum rc request_issuer(void *arg)
     return rc;
 }
 
+/* The other members may have lost their quorum because this one has stopped. */
+static void restart_unchanged(struct move *m)
+{
+    const struct err cause = m->s->err;
+    if (service_is_unit(&m->n->server) && service_start(&m->n->server) == RC_OK)
+        setup_advise(m->s, "The server runs at its old address again. Run `moat doctor`, and then "
+                           "repeat the command.");
+    m->s->err = cause;
+}
+
 static enum rc switch_address(void *arg)
 {
     struct move *m = arg;
@@ -311,8 +343,8 @@ static enum rc switch_address(void *arg)
     const struct slice files[] = {buf_slice(&m->key), slice_str(m->issuer_cert),
                                   slice_str(m->server_cert)};
     enum rc rc = service_is_unit(&n->server) ? service_stop(&n->server) : RC_OK;
-    if (rc == RC_OK && !m->alone)
-        rc = update_peer_url(m);
+    if (rc == RC_OK && !m->alone && (rc = update_peer_url(m)) != RC_OK)
+        restart_unchanged(m);
     account_enter(&n->account);
     for (size_t i = 0; i < ARRAY_LEN(files) && rc == RC_OK; i++)
         rc = atomic_file_write(setup_text(m->s, "%s/%s", n->places.pki, names[i]), files[i],
@@ -337,7 +369,7 @@ static enum rc start(void *arg)
         rc = update_peer_url(m);
     for (uint64_t end_ns = blocking_deadline(ARRIVAL_MS);
          rc == RC_OK && blocking_now_ns() < end_ns;) {
-        if (list_members(m, true) == RC_OK && is_connected(m, m->self.id) &&
+        if (list_members(m, true) == RC_OK && is_connected(m) &&
             endpoints_contain(m->self.client_urls, m->self.client_urls_n, url))
             return RC_OK;
         setup_sleep_ms(NODE_POLL_MS);
@@ -349,9 +381,9 @@ static enum rc start(void *arg)
             "%s cannot connect to the other members: check its network, and then run: %s",
             m->next.name, plan_start_command(m->s, &m->next, m->n->places.dir));
     return err_set(&m->s->err, rc == RC_OK ? RC_TIMEOUT : rc,
-                   "the other members cannot connect to %s: make that port reachable and repeat "
+                   "%s cannot connect to %s: make that port reachable and repeat "
                    "the command, or repeat it with another --address",
-                   plan_url(m->s, &m->next, m->next.peer_port));
+                   describe_unlinked(m), plan_url(m->s, &m->next, m->next.peer_port));
 }
 
 /* After a recovery of the CA, the only voter's server first goes back to the route in its store,
@@ -412,9 +444,19 @@ static enum rc revoke_old_issuer(void *arg)
     if (was_outbound)
         setup_say("%s is %s an outbound member.", m->next.name,
                   m->next.outbound ? "again" : "no longer");
+    else if (m->next.outbound)
+        setup_say("%s is still an outbound member. If the other members can connect to its new "
+                  "address, repeat the command to make it reachable.",
+                  m->next.name);
     else
         setup_say(
             "If a script or container has the old --address, change it, or the member moves back.");
+    if (m->next.behind_nat && !m->client.routed &&
+        !ports_accepts(m->next.address, (unsigned)m->next.client_port))
+        setup_say("Warning: this machine cannot connect to its own address %s, so commands here "
+                  "cannot use this member. Let the router also forward connections from its own "
+                  "LAN (hairpin NAT).",
+                  url);
     if (m->alone && m->client.routed && !published)
         setup_say("Before you run the following command, wait until moat-ca.service or `moat pki "
                   "attend` has reached the cluster. Run the command on this machine too.");
@@ -439,9 +481,10 @@ static enum rc return_to_outbound(struct move *m)
     struct setup *s = m->s;
     const struct plan tried = n->plan;
     const char *ports = node_describe_ports(n);
+    const char *unlinked = describe_unlinked(m);
     setup_forget(s);
-    setup_say("The other members have not connected, so %s becomes an outbound member again.",
-              tried.name);
+    setup_say("%s becomes an outbound member again, because %s could not connect.", tried.name,
+              unlinked);
     n->plan.finished = "";
     m->next = n->plan;
     m->next.outbound = true;
@@ -452,15 +495,24 @@ static enum rc return_to_outbound(struct move *m)
     enum rc rc = service_stop(&n->server);
     if (rc == RC_OK)
         rc = steps_run(n, &operation, m);
-    if (rc != RC_OK)
+    if (rc != RC_OK) {
+        setup_advise(s, "%s may be stopped. To finish its move, run: %s", tried.name,
+                     plan_start_command(s, &tried, n->places.dir));
         return rc;
+    }
     return err_set(&s->err, RC_TIMEOUT,
-                   "%s is still an outbound member, because the other members cannot connect to %s "
+                   "%s is still an outbound member, because %s cannot connect to %s "
                    "at %s: correct the firewall or the router's forwarding, and repeat the command",
-                   tried.name, ports, tried.address);
+                   tried.name, unlinked, ports, tried.address);
 }
 
-/* A new address of this machine also replaces the LAN address, which DHCP may have changed. */
+/* DHCP may have replaced an outbound member's LAN address. The member then stays outbound. */
+static bool has_new_lan_address(const struct plan *from, const struct plan *to)
+{
+    return from->outbound && !to->outbound && !to->behind_nat && host_is_private(to->address) &&
+           !host_is_own(from->address);
+}
+
 static void note_return(struct move *m)
 {
     const struct plan *from = &m->n->plan;
@@ -469,6 +521,18 @@ static void note_return(struct move *m)
     const char *to = m->next.address;
     const bool is_own = ip_is_address(to) && host_is_own(to) && !host_is_loopback(to);
     m->next.returns_to = is_own ? to : from->outbound ? from->address : from->returns_to;
+}
+
+/* After a switch to SSH, the client directory gets the route only at its next renewal. */
+static enum rc read_client(struct move *m)
+{
+    const struct route route = node_ssh_route(m->n);
+    enum rc rc = profile_read(&m->client, m->n->client_dir, &m->s->err);
+    if (rc != RC_OK || m->client.routed || !route.active)
+        return rc;
+    profile_fini(&m->client);
+    rc = profile_set_route(m->n->client_dir, slice_str(route.pem), &m->s->err);
+    return rc == RC_OK ? profile_read(&m->client, m->n->client_dir, &m->s->err) : rc;
 }
 
 enum rc move_if_wanted(struct node *n,
@@ -482,6 +546,10 @@ enum rc move_if_wanted(struct node *n,
         return RC_OK;
     enum rc rc = plan_apply_flags(s, &m.next);
     bool differs = strcmp(plan_peer_host(s, &m.next), plan_peer_host(s, p)) != 0;
+    if (rc == RC_OK && has_new_lan_address(p, &m.next)) {
+        m.next.outbound = true;
+        s->options.address = NULL; /* elsewhere, the flag asks for a reachable member */
+    }
     /* Behind NAT, every start would wait for the answer. */
     if (rc == RC_OK && !p->behind_nat && !p->outbound)
         rc = locate_check_not_copy(n, locate_member(n, p->member_id, false));
@@ -501,7 +569,7 @@ enum rc move_if_wanted(struct node *n,
     if (rc == RC_OK && differs)
         rc = preflight_check_moved_ports(n, &moved);
     if (rc == RC_OK)
-        rc = profile_read(&m.client, n->client_dir, &s->err);
+        rc = read_client(&m);
     struct attendant_options ca = {.dir = node_find_ca(n), .stop_fd = -1};
     if (rc == RC_OK && ca.dir && read_passphrase && authority_needs_passphrase(ca.dir)) {
         rc = read_passphrase(s, false, passphrase);

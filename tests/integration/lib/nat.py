@@ -65,10 +65,15 @@ class Router:
         self.lab.sh(f"ip link set {self.uplink} master lan && ip neighbour flush dev lan")
         self.sh("ip neighbour flush dev wan")
 
-    def forward_ports(self, to: str, *ports: int) -> None:
-        """Forward these ports of the public address to a private address, for connections from outside."""
+    def forward_ports(self, to: str, *ports: int, hairpin: bool = False) -> None:
+        """Forward these ports of the public address to a private address; with `hairpin`, also for the LAN."""
         listed = ", ".join(map(str, ports))
-        self.sh(f"nft 'add rule ip router ports iifname wan tcp dport {{ {listed} }} dnat to {to}'")
+        arriving = f"ip daddr {self.address}" if hairpin else "iifname wan"
+        self.sh(f"nft 'add rule ip router ports {arriving} tcp dport {{ {listed} }} dnat to {to}'")
+        if hairpin:
+            # With br_netfilter, a packet that returns to its sender would be bridged, and then dropped.
+            self.sh("nft 'add rule ip router out ct status dnat ip saddr 192.168.0.0/16 masquerade' && "
+                    "cd /proc/sys/net && { [ ! -d bridge ] || echo 0 >bridge/bridge-nf-call-iptables; }")
 
     def _set_address(self) -> str:
         return f"ip address add {self.address}/24 dev wan && ip route replace default via {GATEWAY}"

@@ -6,7 +6,7 @@ import re
 from harness import WAIT_S, check, has, same, test
 from hosts import Site
 from init_site import members, voters
-from invited import form, tokens_of
+from invited import form, tokens_in, tokens_of
 from layouts import ONE_LAN, STAR, TWO_REACHABLE, add_member, all_serve, build, enrol, lay_out
 from mailbox_peer import Newcomer, Unattended
 from previous_release import LAST_RELEASE, require
@@ -73,6 +73,7 @@ def star(scratch):
     same((endpoints(site, "app"), endpoints(site, "one")), ([CENTRE], [CENTRE]))
     same(endpoints(site, "two"), [CENTRE, OWN])
     has(site.sh("two", f"moat join {tokens[0]}"), "already joined", "two is an outbound member")
+    refused(site, "two", "moat join --address 192.168.1.10", "of the outbound member three", "--behind-nat")
 
 
 @test("two members behind one NAT join within the connections that `ufw limit ssh` admits", tier="soak")
@@ -128,19 +129,80 @@ def changed_address(scratch):
     has(site.sh("three", "systemctl stop moat && moat join"), "three is serving")
     eventually(site, "three", "moat ctl put a 1")
 
-    move = site.start("three", "moat join --address 192.168.1.77")
-    same(move.ends(4 * WAIT_S), 1, move.log())
-    move.logs("three is still an outbound member", "at 192.168.1.77")
-    has(site.sh("one", "moat ctl member list"), "https://three.moat.invalid:2379,https://192.168.1.77:2379")
-    check("192.168.1.77" in issuer_hosts(site, "three"), "the issuer lacks the new LAN address")
-    check(OWN in endpoints(site, "three"), "the client directory lacks its own member")
-    all_serve(site, *TWO_REACHABLE)
+    for status in (0, 1):  # the second command tries to make the member reachable
+        move = site.start("three", "moat join --address 192.168.1.77")
+        same(move.ends(4 * WAIT_S), status, move.log())
+        move.logs("three is still an outbound member", "192.168.1.77")
+        has(site.sh("one", "moat ctl member list"), "three.moat.invalid:2379,https://192.168.1.77:2379")
+        check("192.168.1.77" in issuer_hosts(site, "three"), "the issuer lacks the new LAN address")
+        check(OWN in endpoints(site, "three"), "the client directory lacks its own member")
+        all_serve(site, *TWO_REACHABLE)
 
     router = site.router("three")
     router.forward_ports("192.168.1.77", 22, 2379, 2380)
     has(site.sh("three", f"moat join --address {router.address} --behind-nat"), "no longer an outbound")
     same(peer_urls(site)["three"], f"https://{router.address}:2380")
     all_serve(site, *TWO_REACHABLE)
+
+
+@both_routes("a member stays outbound if only its LAN reaches the address of --address", tier="soak")
+def lan_only(scratch):
+    site = build(scratch, ONE_LAN)
+    eventually(site, "one", "moat ctl move-leader three")
+    move = site.start("two", f"moat join --address {site.address('two')}")
+    same(move.ends(4 * WAIT_S), 1, move.log())
+    move.logs("two is still an outbound member", "cannot connect to")
+    site.switch_off("three")
+    all_serve(site, "one", "two")
+
+
+@test("a star switches to SSH, and a leaf then becomes reachable", tier="soak")
+def switched(scratch):
+    site = Site(scratch, *STAR, separate=True, behind=STAR)
+    form(site, *STAR)
+    for host in STAR:
+        site.sh(host, "moat join --ssh")
+    site.only_port_22(*STAR)
+    all_serve(site, *STAR)
+    router = site.router("two")
+    router.forward_ports(site.address("two"), 22, hairpin=True)
+    has(site.sh("two", f"moat join --address {router.address} --behind-nat"), "no longer an outbound")
+    site.switch_off("one")
+    all_serve(site, "two", "three")
+
+
+@test("a member does not move while it is the only link between the other voters", tier="soak")
+def only_link(scratch):
+    site = build(scratch, TWO_REACHABLE)
+    firewall(site, "one", f"ip saddr {site.router('three').address} drop")
+    eventually(site, "two", "moat doctor | grep 'link between .* is down'")
+    site.sh("two", "ip address add 10.0.0.77/24 dev eth")
+    refused(site, "two", "moat join --address 10.0.0.77", "would cost the quorum", "connect the other voters")
+    all_serve(site, "two")
+
+
+@test("a newcomer does not become outbound because a member has just died", tier="soak")
+def member_died(scratch):
+    site = build(scratch, dict.fromkeys(("one", "two", "three", "four", "five")), spare=None)
+    invitation = token(site, "--member")
+    eventually(site, "one", "moat ctl move-leader one")
+    site.switch_off("five")
+    site.sh("spare", f"moat join {invitation}")
+    same(peer_urls(site)["spare"], f"https://{site.address('spare')}:2380")
+
+
+@test("after an init behind NAT by mistake, init with the public address prints tokens that work", tier="soak")
+def moved_founder(scratch):
+    site = lay_out(scratch, {"one": "a", "two": "a", "three": None})
+    old = tokens_in(site.sh("one", "moat init --no-wait"))
+    refused(site, "three", f"moat join {old[0]}", "192.168.1.10 is a private address", "--behind-nat")
+    router = site.router("one")
+    router.forward_ports(site.address("one"), 2379, 2380, hairpin=True)
+    new = tokens_in(site.sh("one", f"moat init --no-wait --address {router.address} --behind-nat"))
+    same((len(new), set(old) & set(new)), (2, set()))
+    has(site.sh("two", f"moat join {new[0]}"), "two is an outbound member")  # on the first member's LAN
+    site.sh("three", f"moat join {new[1]}")
+    all_serve(site, "one", "two", "three")
 
 
 @test("with --address or --host, a newcomer behind NAT fails, and is told which port was unreachable",
@@ -206,7 +268,7 @@ def older_release(scratch):
     first_member(site)
     site.sh("two", upgrade)
     old = token(site, "--member")
-    refused(site, "two", f"moat join {old}", "upgrade moat where the CA is")
+    refused(site, "two", f"moat join {old}", "0.6 or later on the CA's machine")
     site.sh("one", f"{upgrade} && systemctl restart moat-ca")
     eventually(site, "one", "moat ctl get --prefix /_moat/invite/ | grep -q admits_outbound")
     refused(site, "two", f"moat join {old}", "cannot add an outbound member", "one runs moat 0.5.0")

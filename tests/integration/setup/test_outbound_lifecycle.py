@@ -134,11 +134,13 @@ def survivor(scratch):
     said = site.sh("two", "systemctl stop moat && moat recover take --yes && systemctl start moat")
     has(said, "this is an outbound member", "moat join --address PUBLIC-ADDRESS --behind-nat")
     site.sh("two", "moat pki recover --recovery-key key --yes --force")
-    has(site.sh("two", "moat invite --member --no-wait 2>&1"), "all members are outbound members")
+    has(site.sh("two", "moat invite --member --replace three --no-wait 2>&1"),
+        "all members are outbound members")
 
     router = site.router("two")
     router.forward_ports(site.address("two"), *PORTS)
-    site.sh("two", f"moat join --address {router.address} --behind-nat")
+    said = site.sh("two", f"moat join --address {router.address} --behind-nat")
+    same("hairpin NAT" in said, not site.over_ssh, said)
     add_member(site, "far", "--replace three", ca="two")
     has_voters(site, "far", "two", "three")
     has(site.sh("far", "moat ctl get kept"), "yes")
