@@ -2,6 +2,7 @@
  * transfers, copies of outbound members, the operator's mistakes, and equal members. */
 #include "core/base/compare.h"
 #include "db/member/monitor.h"
+#include "db/member/round_trip.h"
 #include "sim/lib/cluster_inner.h"
 #include "sim/lib/equal.h"
 
@@ -105,12 +106,23 @@ static void heal(struct cluster *c, enum healed healed)
         cluster_fail(c, "%u s after %s was healed: %s (%zu)", CLUSTER_HEAL_S, what, lack, at);
 }
 
+static const char *await_service(struct cluster *c, unsigned seconds, size_t *at)
+{
+    const uint64_t until = c->now_ns + seconds * (uint64_t)NS_PER_S;
+    const char *lack = "";
+    while (!c->out->failed && c->now_ns < until && lack) {
+        cluster_step(c, until);
+        lack = lacking_service(c, at);
+    }
+    return lack;
+}
+
 /* With any one bad link or slow disk, every member serves. The load is light, because steady load
  * hides some faults, and a slow link could not carry it. */
 static void check_progress(struct cluster *c)
 {
     uint64_t until = c->now_ns + NS_PER_S;
-    const char *lack = "";
+    const uint64_t bad_links = c->out->bad_links;
     size_t at = 0;
     if (c->out->failed)
         return;
@@ -119,10 +131,14 @@ static void check_progress(struct cluster *c)
     while (!c->out->failed && c->now_ns < until)
         cluster_step(c, until);
     forget_service(c);
-    until = c->now_ns + CLUSTER_HEAL_S * (uint64_t)NS_PER_S;
-    while (!c->out->failed && c->now_ns < until && lack) {
-        cluster_step(c, until);
-        lack = lacking_service(c, &at);
+    const char *lack = await_service(c, CLUSTER_HEAL_S, &at);
+    /* Delayed messages can make all links look lossy, and the leader then stays (placement.c). It
+     * forgets them after ROUND_TRIP_PERIODS seconds. */
+    if (lack && c->out->bad_links > bad_links) {
+        const uint32_t slow_ppm = c->odds.slow_message_ppm;
+        c->odds.slow_message_ppm = 0;
+        lack = await_service(c, ROUND_TRIP_PERIODS + CLUSTER_HEAL_S, &at);
+        c->odds.slow_message_ppm = slow_ppm;
     }
     if (lack)
         cluster_fail(c, "after %u s with one bad link or slow disk: %s (%zu)", CLUSTER_HEAL_S, lack,
