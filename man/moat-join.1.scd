@@ -64,8 +64,8 @@ or the token is from *moat invite --host*:
 member or the CA's machine runs a release before 0.6.
 
 *moat join --address* _HOST_ makes an outbound member reachable. If a running voter does not connect within 20 seconds,
-the member becomes outbound again, and the command fails. If the machine has lost its LAN address, and _HOST_ is a
-private address of this machine, the command only changes the LAN address.
+the member becomes outbound again, and the command fails. If the machine has another private address in the same subnet
+as before, and _HOST_ is that address, the command only changes the LAN address.
 
 Tokens and client directories list only the reachable members. On an outbound member's machine, the client directory
 also lists 127.0.0.1, so a new LAN address stops neither the member nor *moat ctl*. The member's certificates cover the

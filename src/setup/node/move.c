@@ -510,7 +510,7 @@ static enum rc return_to_outbound(struct move *m)
 static bool has_new_lan_address(const struct plan *from, const struct plan *to)
 {
     return from->outbound && !to->outbound && !to->behind_nat && host_is_private(to->address) &&
-           !host_is_own(from->address);
+           !host_is_own(from->address) && host_is_on_link(from->address);
 }
 
 static void note_return(struct move *m)
