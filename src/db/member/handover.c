@@ -138,6 +138,8 @@ static struct leader_choice choose(struct member *m, bool leaving)
                                   .leaving = leaving,
                                   .pinned = member_last_move(m).reason == MOVE_OPERATOR ||
                                             m->monitor.handover.pinned_term == consensus_term(q)};
+    view.wal_may_be_slow = view.wal_hung_us > 0 &&
+                           view.wal_hung_us < samples_us(HUNG_TIMEOUTS * member_election_ns(m));
     view.elected = member_last_move(m).reason == MOVE_NONE;
     for (size_t i = 0; i < m->monitor.link_n; i++)
         if (monitor_is_missing(m->monitor.links[i]))

@@ -291,6 +291,10 @@ struct leader_choice placement_choose_leader(const struct placement_view *view)
         return (struct leader_choice){0};
     if (view->leaving)
         return (struct leader_choice){.reason = MOVE_LEAVING, .to = best.voter->id};
+    /* A disk that is only slow looks hung to its leader, and merely slow afterwards. The lead would
+     * go back and forth between that member and a successor that cuts off other members. */
+    if (view->wal_may_be_slow && best.by[VOTERS] < leader.by[VOTERS])
+        return (struct leader_choice){0};
     return explain(view, &best, advantage_of(&best, &leader));
 }
 

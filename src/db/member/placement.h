@@ -49,6 +49,7 @@ struct placement_view {
     struct placement_voter voters[MEMBERS_MAX + 1];
     size_t n;
     uint64_t wal_hung_us; /* for how long the leader's WAL has hung, or 0 */
+    bool wal_may_be_slow; /* the write has not yet hung for longer than a slow disk may take */
     bool leaving;         /* the leader is leaving, so a successor must be chosen */
     bool pinned;          /* an operator has chosen the leader, so only criteria 1 to 3 apply */
     bool elected;         /* the leader has won an ordinary election; no transfer has chosen it */

@@ -172,6 +172,28 @@ static void the_centre_leads_with_a_full_disk_and_every_member_reads(void **stat
     scenario_run(3, fill_centre);
 }
 
+/* Three members on one LAN form a quorum, and only the leader reaches the fifth member. */
+static void stall_only_link(struct scenario *s)
+{
+    for (size_t i = 0; i < 3; i++)
+        scenario_cut(s->followers[i], s->followers[3], true);
+    scenario_pass(s, 15000);
+    trouble_hang(s->leader, SITE_DISK, MS(4000));
+    for (size_t i = 0; i < 60; i++) {
+        scenario_pass(s, 100);
+        assert_ptr_equal(scenario_leader(s), s->leader);
+    }
+    trouble_hang(s->leader, SITE_DISK, MS(20000));
+    scenario_pass(s, 8000);
+    assert_ptr_not_equal(scenario_leader(s), s->leader);
+}
+
+static void the_only_link_to_a_site_hands_over_only_after_a_long_hang(void **state)
+{
+    (void)state;
+    scenario_run(5, stall_only_link);
+}
+
 static void hang_reachable_member(struct scenario *s)
 {
     make_layout(s);
@@ -285,6 +307,7 @@ int main(void)
         cmocka_unit_test(a_leaf_that_wins_after_a_restart_of_the_centre_hands_over_at_once),
         cmocka_unit_test(a_stopping_leader_hands_over_only_to_a_member_that_can_lead_without_it),
         cmocka_unit_test(the_centre_leads_with_a_full_disk_and_every_member_reads),
+        cmocka_unit_test(the_only_link_to_a_site_hands_over_only_after_a_long_hang),
         cmocka_unit_test(a_hung_disk_moves_the_lead_to_the_other_reachable_member),
         cmocka_unit_test(the_lead_moves_to_the_only_voter_that_a_new_learner_reaches),
         cmocka_unit_test(every_member_counts_the_same_reachable_voters),
