@@ -382,6 +382,21 @@ static enum rc put(struct visit *v, enum message_kind kind, struct slice text)
     return calls_explain(&v->s->calls, rc, "write to an invitation's mailbox", v->s->err);
 }
 
+/* Until its server starts, the newcomer must not wait for a member that has died. */
+static bool has_lost_caller(struct turn *t, const struct invitation *i,
+                            const struct message_answer *old)
+{
+    const struct pb_member *m = members_with_id(t, i->member_id);
+    struct err *err = t->err;
+    struct texts running = {0};
+    if (old->callers.n < 2 || !m || m->name.n > 0)
+        return false;
+    t->err = &(struct err){0};
+    const bool is_known = members_list_running(t, i->member_id, &running) == RC_OK;
+    t->err = err;
+    return is_known && running.n < old->callers.n;
+}
+
 static enum rc reply(struct visit *v)
 {
     struct turn *t = v->s;
@@ -399,7 +414,7 @@ static enum rc reply(struct visit *v)
                      &old) == RC_OK &&
         old.state == answer.state && strcmp(old.request, answer.request) == 0 &&
         strcmp(old.note, answer.note) == 0 && old.admits_outbound &&
-        strcmp(old.initial_cluster, answer.initial_cluster) == 0)
+        strcmp(old.initial_cluster, answer.initial_cluster) == 0 && !has_lost_caller(t, i, &old))
         return RC_OK;
     /* Other copies of the CA directory can revoke only the certificates that the cluster knows. */
     if (answer.state >= ANSWER_GRANTED)

@@ -196,12 +196,6 @@ enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
     return rc;
 }
 
-enum rc newcomer_get_level(struct newcomer *n, struct arena *arena, struct pb_level_response *out)
-{
-    AUTO(calls_fini) struct calls c = {.client = n->client, .retry = CALLS_RETRY_UNAVAILABLE};
-    return calls_run_in(&c, METHOD_LEVEL_GET, &(struct pb_level_request){0}, arena, out);
-}
-
 /* ---- The request ---- */
 
 static const char *keep(struct newcomer *n, const char *text)
@@ -365,6 +359,14 @@ enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns, struct m
         if (calls_pause(n->loop, next_ns < deadline_ns ? next_ns : deadline_ns) != RC_OK)
             return err_set(err, RC_CANCELED, "interrupted");
     }
+}
+
+bool newcomer_expects_caller(struct newcomer *n, const char *host)
+{
+    AUTO(calls_fini) struct calls c = {.retry = CALLS_RETRY_UNAVAILABLE};
+    struct contents box;
+    return read_mailbox(n, &c, &box) != RC_OK || !box.has_answer ||
+           box.answer.state != ANSWER_GRANTED || texts_contain(box.answer.callers, host);
 }
 
 /* Usually the token is thus worthless by the time that `moat join` reports success. */

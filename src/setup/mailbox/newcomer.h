@@ -37,9 +37,6 @@ const char *newcomer_endpoint(const struct newcomer *n);
 /* List the cluster's members, in the arena. */
 MUST_USE enum rc newcomer_list_members(struct newcomer *n, struct arena *arena,
                                        struct pb_member_list_response *out, struct err *err);
-/* Read the feature levels, which also show which members run. */
-MUST_USE enum rc newcomer_get_level(struct newcomer *n, struct arena *arena,
-                                    struct pb_level_response *out);
 
 struct newcomer_request {
     const struct pki_key *client_key; /* the client directory's key; it identifies the newcomer */
@@ -66,6 +63,8 @@ MUST_USE enum rc newcomer_send_request(struct newcomer *n, const struct newcomer
  * RC_PERMISSION  the invitation has expired or was cancelled meanwhile */
 MUST_USE enum rc newcomer_await_answer(struct newcomer *n, uint64_t deadline_ns,
                                        struct message_answer *out, struct err *err);
+/* Return false if the attendant has since removed this peer host from the answer's callers. */
+bool newcomer_expects_caller(struct newcomer *n, const char *host);
 
 /* Report that the newcomer has stored everything. The attendant then makes the token worthless. If
  * the receipt is lost, it does so when the token expires. */

@@ -2,7 +2,6 @@
 
 #include "core/base/ip.h"
 #include "core/text/outbound.h"
-#include "setup/attendant/attendant.h"
 #include "setup/authority/member_url.h"
 #include "setup/node/host.h"
 #include "setup/node/ssh.h"
@@ -21,6 +20,25 @@ bool join_outbound_is_allowed(const struct joining *j, const struct plan *p)
     return can_test(p) && !j->s.options.address && !*j->token.host;
 }
 
+static bool is_running(void *newcomer, const char *host)
+{
+    return newcomer_expects_caller(newcomer, host);
+}
+
+struct callers join_outbound_prepare(struct joining *j, struct node *n, const char *ssh_host)
+{
+    const struct plan *p = &n->plan;
+    struct callers c = {.address = p->address,
+                        .port = (unsigned)(p->ssh ? strtol(ssh_host, NULL, 10) : p->peer_port),
+                        .listens = !p->ssh,
+                        .waits_long = p->ssh && *j->token.name,
+                        .is_running = is_running,
+                        .arg = j->newcomer};
+    if (can_test(p))
+        callers_begin(&c, &n->s->arena);
+    return c;
+}
+
 static const char *name_of_host(struct joining *j, const char *host)
 {
     struct arena *arena = &j->s.arena;
@@ -36,29 +54,6 @@ static const char *name_of_host(struct joining *j, const char *host)
             return arena_string(arena, m->name);
     }
     return host;
-}
-
-/* A member counts as running unless the cluster says otherwise. */
-static bool is_running(void *arg, const char *host)
-{
-    struct joining *j = arg;
-    struct pb_level_response level;
-    return newcomer_get_level(j->newcomer, &j->s.arena, &level) != RC_OK ||
-           attendant_sees_member(&level, 0, name_of_host(j, host));
-}
-
-struct callers join_outbound_prepare(struct joining *j, struct node *n, const char *ssh_host)
-{
-    const struct plan *p = &n->plan;
-    struct callers c = {.address = p->address,
-                        .port = (unsigned)(p->ssh ? strtol(ssh_host, NULL, 10) : p->peer_port),
-                        .listens = !p->ssh,
-                        .waits_long = p->ssh && *j->token.name,
-                        .is_running = is_running,
-                        .arg = j};
-    if (can_test(p))
-        callers_begin(&c, &n->s->arena);
-    return c;
 }
 
 /* Over SSH, the wait costs each member a login, which is not worth a better message alone. */

@@ -187,8 +187,8 @@ def member_died(scratch):
     invitation = token(site, "--member")
     eventually(site, "one", "moat ctl move-leader one")
     site.switch_off("five")
-    site.sh("spare", f"moat join {invitation}")
-    same(peer_urls(site)["spare"], f"https://{site.address('spare')}:2380")
+    said = site.sh("spare", f"moat join {invitation}")
+    same(peer_urls(site)["spare"], f"https://{site.address('spare')}:2380", said)
 
 
 @test("after an init behind NAT by mistake, init with the public address prints tokens that work", tier="soak")
