@@ -9,6 +9,7 @@
 #include "pki/trust/recovery_key.h"
 #include "setup/attendant/rotation.h"
 #include "setup/authority/authority.h"
+#include "setup/authority/cluster_file.h"
 #include "setup/node/ports.h"
 #include "setup/profile/local_ports.h"
 #include "setup/profile/places.h"
@@ -127,6 +128,17 @@ static bool has_passphrase(const struct ca_dir *ca)
 
 /* No service can attend to a CA that has a passphrase, or that is outside the service's sandbox.
  * Such a CA is reported only when work is overdue. A service that has stopped has its own rule. */
+/* `moat leave` keeps the CA of a cluster that has ended, and the machine may have joined another.
+ */
+static bool is_of_other_cluster(const char *dir)
+{
+    AUTO(profile_fini) struct profile own = {0};
+    struct cluster_file ca;
+    return profile_read(&own, NULL, NULL) == RC_OK &&
+           cluster_file_read(dir, &own.arena, &ca, &(struct err){0}) == RC_OK &&
+           strcmp(ca.id, own.settings.cluster) != 0;
+}
+
 static bool is_unattended(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
@@ -144,6 +156,12 @@ static bool is_unattended(const void *subject, struct rule_values *w)
         return false;
     w->fix = service && !by_hand ? mem_strdup("systemctl enable --now moat-ca.service")
                                  : edit_shell("moat pki attend --dir %s", s->dir);
+    if (is_of_other_cluster(s->dir)) {
+        AUTO(mem_free_at) char *attend = w->fix;
+        w->fix = mem_printf("%s  # but this machine uses another cluster. If the CA's cluster no "
+                            "longer exists, remove this directory and its recovery key instead",
+                            attend);
+    }
     return true;
 }
 

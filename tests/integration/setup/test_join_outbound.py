@@ -205,6 +205,15 @@ def moved_founder(scratch):
     all_serve(site, "one", "two", "three")
 
 
+@test("after an init behind NAT by mistake, the machine leaves, and joins another cluster", tier="soak")
+def start_over(scratch):
+    site = lay_out(scratch, {"one": None, "two": "a"})
+    site.sh("two", "moat init --no-wait && moat leave --yes --force")
+    first_member(site)
+    has(add_member(site, "two"), "two is an outbound member")
+    has(site.run("two", "moat doctor")[1], "/var/lib/moat-ca", "this machine uses another cluster")
+
+
 @test("with --address or --host, a newcomer behind NAT fails, and is told which port was unreachable",
       tier="soak")
 def no_fallback(scratch):
