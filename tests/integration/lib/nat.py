@@ -66,7 +66,7 @@ class Router:
         self.sh("ip neighbour flush dev wan")
 
     def forward_ports(self, to: str, *ports: int, hairpin: bool = False) -> None:
-        """Forward these ports of the public address to a private address; with `hairpin`, also for the LAN."""
+        """Forward these public ports to a private address; with `hairpin`, also for the LAN."""
         listed = ", ".join(map(str, ports))
         arriving = f"ip daddr {self.address}" if hairpin else "iifname wan"
         self.sh(f"nft 'add rule ip router ports {arriving} tcp dport {{ {listed} }} dnat to {to}'")

@@ -191,7 +191,8 @@ def member_died(scratch):
     same(peer_urls(site)["spare"], f"https://{site.address('spare')}:2380", said)
 
 
-@test("after an init behind NAT by mistake, init with the public address prints tokens that work", tier="soak")
+@test("after an init behind NAT by mistake, init with the public address prints tokens that work",
+      tier="soak")
 def moved_founder(scratch):
     site = lay_out(scratch, {"one": "a", "two": "a", "three": None})
     old = tokens_in(site.sh("one", "moat init --no-wait"))
