@@ -2,7 +2,8 @@ project('moat', 'c',
   version: '0.6.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
-  default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true',
+  # gnu2x is the name for C23 that Meson 1.0 and the compilers of long-term distributions accept.
+  default_options: ['c_std=gnu2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true',
                     'b_ndebug=false'])
 
 cc = meson.get_compiler('c')
@@ -17,6 +18,8 @@ add_project_arguments(cc.get_supported_arguments([
   '-Wno-missing-braces', '-Wno-missing-field-initializers',
   '-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection', '-mbranch-protection=standard',
   '-ftrivial-auto-var-init=zero', '-fno-strict-aliasing', '-fno-omit-frame-pointer',
+  # Since GCC 15, the initializer {0} otherwise clears only the first member of a union.
+  '-fzero-init-padding-bits=all',
 ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', language: 'c')
 if get_option('buildtype') != 'debug' and get_option('b_sanitize') == 'none'

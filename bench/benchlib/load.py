@@ -45,7 +45,7 @@ def build(program: str) -> str:
     newest = max(path.stat().st_mtime for path in (*sources, *HERE.glob("*.h")))
     if not os.path.exists(program) or os.path.getmtime(program) <= newest:
         BUILD.mkdir(parents=True, exist_ok=True)
-        flags = "-std=gnu17 -D_GNU_SOURCE -O2 -g -Wall -Wextra".split()
+        flags = "-std=gnu2x -D_GNU_SOURCE -O2 -g -Wall -Wextra".split()
         libraries = LIBRARIES.get(program, "").split()
         partial = f"{program}.{os.getpid()}"
         subprocess.run(["cc", *flags, f"-I{ROOT}/src", "-o", partial, *sources, *libraries], check=True)

@@ -1,4 +1,4 @@
-/* cc - short names for the compiler extensions that moat uses beyond C17. */
+/* cc - short names for the compiler extensions that moat uses beyond standard C. */
 #ifndef MOAT_CORE_BASE_CC_H
 #define MOAT_CORE_BASE_CC_H
 

@@ -54,7 +54,7 @@ struct log {
 void log_event(struct log *log, enum log_level level, const char *event,
                const struct log_pair *pairs);
 
-/* The log_debug to log_error macros add a trailing comma to the key-value pairs, because C17
+/* The log_debug to log_error macros add a trailing comma to the key-value pairs, because GCC 12
  * requires at least one argument for "...". */
 #define LOG_AT(log, level, event, ...)                                                             \
     log_event(log, level, event, (const struct log_pair[]){__VA_ARGS__{NULL, {0}}})

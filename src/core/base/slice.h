@@ -88,7 +88,7 @@ static inline bool slice_has_prefix(struct slice s, struct slice prefix)
 /* Return s without its first n bytes. n must not exceed s.n. */
 static inline struct slice slice_skip(struct slice s, size_t n)
 {
-    return (struct slice){n ? s.p + n : s.p, s.n - n}; /* NULL + 0 is undefined in C17 */
+    return (struct slice){n ? s.p + n : s.p, s.n - n}; /* NULL + 0 is undefined in C23 */
 }
 
 static inline bool slice_has_suffix(struct slice s, struct slice suffix)

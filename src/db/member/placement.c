@@ -1,6 +1,7 @@
 #include "db/member/placement.h"
 
 #include "core/base/compare.h"
+#include "core/base/must.h"
 
 #include <stdlib.h>
 
@@ -221,6 +222,7 @@ static uint64_t worst_peer(const struct condition *leader, const struct placemen
 static enum move_reason reason_for(const struct placement_view *view, enum criterion criterion)
 {
     const struct condition *leader = view->voters[0].condition;
+    must(leader);
     if (criterion == PRIORITY)
         return MOVE_PRIORITY;
     if (criterion == LATENCY && is_slow(leader))

@@ -13,7 +13,7 @@
 /* Maximum index and batch number; leaves room to increment them without overflow. */
 #define COUNTER_MAX (UINT64_MAX >> 1)
 
-static const uint8_t magic[8] = "moat-wal";
+static const uint8_t magic[8] = {'m', 'o', 'a', 't', '-', 'w', 'a', 'l'};
 
 _Static_assert(WAL_HEAD_BYTES % WAL_ALIGN == 0, "a head at an aligned offset ends at one");
 _Static_assert(WAL_RECORD_BODY_MAX % WAL_ALIGN == 0, "full records leave no gap");

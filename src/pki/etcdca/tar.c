@@ -17,7 +17,8 @@ struct header { /* ustar header; numbers are written as octal digits */
     char sum[8]; /* sum of all header bytes, with this field counted as spaces */
     char type;
     char link[100];
-    char magic[8];
+    char magic[6];
+    char version[2];
     char rest[247]; /* unused: owner and group names, device numbers, name prefix */
 };
 _Static_assert(sizeof(struct header) == BLOCK, "a header is one block");
@@ -44,7 +45,8 @@ void tar_add(struct buf *out, const char *name, unsigned mode, int64_t at_s, str
                        .group = "0000000",
                        .sum = {' ', ' ', ' ', ' ', ' ', ' ', ' ', ' '},
                        .type = '0',
-                       .magic = "ustar\00000"};
+                       .magic = "ustar",
+                       .version = {'0', '0'}};
     unsigned sum = 0;
     must(strlen(name) <= TAR_NAME_MAX && at_s >= 0);
     snprintf(h.name, sizeof(h.name), "%s", name);

@@ -26,7 +26,7 @@ static enum rc read_identity(struct node *n, struct identity *out)
     return rc == RC_OK ? identity_open(out, parts, &s->err) : rc;
 }
 
-static enum rc unreachable(struct node *n, struct slice url, const char *why)
+static enum rc report_unreachable(struct node *n, struct slice url, const char *why)
 {
     return err_set(&n->s->err, RC_TIMEOUT, "cannot reach %.*s through SSH: %s", (int)url.n, url.p,
                    *why ? why : "the member does not answer");
@@ -51,9 +51,9 @@ enum rc ssh_reach_member(struct node *n, const struct profile *client, struct sl
     if (rc != RC_OK)
         return rc;
     if (calls_run(&c.calls, METHOD_STATUS, &(struct pb_status_request){0}, NULL) != RC_OK)
-        return unreachable(n, client_url, c.calls.lost.text);
+        return report_unreachable(n, client_url, c.calls.lost.text);
     fetch_endpoint_parse(peer_url, &peer);
     if (peer.tls)
         probe_server(&c.loop, &peer, &(struct probe_options){.host = peer.host, .out = &seen});
-    return seen.handshake_done ? RC_OK : unreachable(n, peer_url, seen.why);
+    return seen.handshake_done ? RC_OK : report_unreachable(n, peer_url, seen.why);
 }

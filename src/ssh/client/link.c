@@ -103,7 +103,7 @@ static void finish(struct link *l, enum rc rc, char *why)
     free(l);
 }
 
-static char *unreachable(const struct link *l, const char *why)
+static char *connect_error(const struct link *l, const char *why)
 {
     char proxy[ADDRESS_TEXT_MAX];
     if (l->opt.host->proxy_url)
@@ -115,7 +115,7 @@ static char *unreachable(const struct link *l, const char *why)
 static char *too_late(const struct link *l)
 {
     if (!l->session)
-        return unreachable(l, "Connection timed out");
+        return connect_error(l, "Connection timed out");
     bool greeted = *ssh_session_facts(l->session)->version;
     return mem_printf("%sConnection to %s port %u timed out",
                       greeted ? "" : "Connection timed out during banner exchange\n", l->addr.name,
@@ -395,7 +395,7 @@ static struct layer *log_in(void *arg)
 
 static void on_no_way_out(void *arg, enum rc rc, const char *why)
 {
-    finish(arg, rc, unreachable(arg, why));
+    finish(arg, rc, connect_error(arg, why));
 }
 
 static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
@@ -436,7 +436,7 @@ static void dial(struct link *l, const struct address *to)
     if (by_interface && !sshconf_interface_address(host, to->name, l->from)) {
         AUTO(mem_free_at)
         char *why = mem_printf("BindInterface %s has no suitable address", host->bind_interface);
-        give_up(l, RC_CLOSED, unreachable(l, why));
+        give_up(l, RC_CLOSED, connect_error(l, why));
         return;
     }
     char port[8];
@@ -521,7 +521,7 @@ static void run_command(struct link *l)
     const char *const argv[] = {sshconf_shell(), "-c", line, NULL};
     struct err err = {0};
     if (io_child_start(l->opt.loop, argv, on_started, l, &err) != RC_OK)
-        give_up(l, RC_CLOSED, unreachable(l, err.text));
+        give_up(l, RC_CLOSED, connect_error(l, err.text));
 }
 
 /* ---- Public functions ---- */

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-static const uint8_t salt[PASSWORD_SALT_LEN] = "0123456789abcdef";
+static const uint8_t salt[PASSWORD_SALT_LEN + 1] = "0123456789abcdef";
 
 static void a_hash_made_by_go_matches(void **state)
 {
