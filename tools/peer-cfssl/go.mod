@@ -1,6 +1,6 @@
 module moat/peer-cfssl
 
-go 1.26
+go 1.27
 
 tool (
 	github.com/cloudflare/cfssl/cmd/cfssl

@@ -1,7 +1,7 @@
 module peer
 
-go 1.26.0
+go 1.27
 
-require golang.org/x/crypto v0.54.0
+require golang.org/x/crypto v0.62.0
 
-require golang.org/x/sys v0.47.0 // indirect
+require golang.org/x/sys v0.51.0 // indirect

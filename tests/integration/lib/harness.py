@@ -29,7 +29,7 @@ if TIER not in TIERS:
     sys.exit(f'Unknown test tier "{TIER}". Use one of: {", ".join(TIERS)}')
 # In Debian 13's gRPC, this experiment starts a thread that makes fork() wait forever.
 os.environ["GRPC_EXPERIMENTS"] = "-posix_event_engine_enable_polling"
-_NEEDS_GO = "with Go 1.26 or newer (from go.dev), run: make test TIER=ci"
+_NEEDS_GO = "with Go 1.27 or newer (from go.dev), run: make test TIER=ci"
 # The peers that Debian does not package.
 _PEER_HINTS = {**dict.fromkeys(("etcd-3.5", "etcd-3.6", "etcd-3.7", "cfssl-1.6", "ssh-go"), _NEEDS_GO),
                "s3": "with micromamba installed, run: make test TIER=ci (for weed, TIER=soak)"}
