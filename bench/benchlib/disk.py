@@ -10,7 +10,9 @@ from typing import List, Set
 from .load import Failed
 
 VALUE_BYTES = 4000  # with its key, a value fills one page, so the file is as large as the data
-SYS_PROCESS_MADVISE = 440  # the same on all current architectures
+# These numbers are the same on all current architectures.
+SYS_PIDFD_OPEN = 434  # portable builds of Python lack os.pidfd_open
+SYS_PROCESS_MADVISE = 440
 MADV_PAGEOUT = 21
 STEP_BYTES = 1 << 30  # the kernel accepts less than 2 GiB in one call
 # A virtual machine returns freed memory to its host, which stalls it for tens of milliseconds.
@@ -44,7 +46,9 @@ def wait_for_removals(directory: str) -> None:
 def unmap(pid: int, path: Path) -> None:
     """Page out a process's mappings of a file, because posix_fadvise skips mapped pages."""
     libc = ctypes.CDLL(None, use_errno=True)
-    pidfd = os.pidfd_open(pid)
+    pidfd = libc.syscall(SYS_PIDFD_OPEN, pid, 0)
+    if pidfd < 0:
+        raise Failed(f"pidfd_open of process {pid}: {os.strerror(ctypes.get_errno())}")
     try:
         for line in Path(f"/proc/{pid}/maps").read_text("utf-8").splitlines():
             if not line.endswith(f" {path.resolve()}"):

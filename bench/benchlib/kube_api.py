@@ -22,7 +22,7 @@ PROTOBUF = "application/vnd.kubernetes.protobuf"
 def make_certificates(home: str) -> None:
     """Create a CA, and one certificate for all servers and clients."""
     new = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
-    for command in (f"{new} -keyout ca-key.pem -out ca.pem -subj /CN=ca",
+    for command in (f"{new} -keyout ca-key.pem -out ca.pem -subj /CN=ca -addext keyUsage=keyCertSign",
                     f"{new} -keyout key.pem -out cert.pem -subj /CN=bench -CA ca.pem -CAkey ca-key.pem "
                     "-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"):
         subprocess.run(command.split(), cwd=home, check=True, capture_output=True)

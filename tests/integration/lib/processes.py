@@ -4,6 +4,7 @@ kill() returns before its target has ended. A child of the process that a test h
 hold its ports and locks when the test starts the next one."""
 
 import contextlib
+import ctypes
 import os
 import select
 import signal
@@ -12,6 +13,18 @@ from pathlib import Path
 
 from harness import STOP_S_MAX, check
 
+# These numbers are the same on all current architectures.
+SYS_PIDFD_SEND_SIGNAL = 424
+SYS_PIDFD_OPEN = 434
+
+
+def _syscall(*arguments: int) -> int:
+    """The benchmarks run in any Python, and portable builds of Python lack the functions for pidfds."""
+    result: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, arguments))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
+
 
 def kill_all(pids: list[int]) -> None:
     """Kill these processes, and return when each has closed its files."""
@@ -19,9 +32,9 @@ def kill_all(pids: list[int]) -> None:
         handles = []
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
-                handles.append(os.pidfd_open(pid))
+                handles.append(_syscall(SYS_PIDFD_OPEN, pid, 0))
                 stack.callback(os.close, handles[-1])
-                signal.pidfd_send_signal(handles[-1], signal.SIGKILL)
+                _syscall(SYS_PIDFD_SEND_SIGNAL, handles[-1], signal.SIGKILL, 0, 0)
         for handle in handles:
             ended = select.poll()
             ended.register(handle, select.POLLIN)
