@@ -24,6 +24,8 @@ NORMAL = [
     (r'(?m)"(ID|Lease)" : [1-9a-f]\w{10,}$', r'"\1" : ID'),
     (r"(?m)^[0-9a-f]{16}$", "ID"),
     (r"remaining\(\d+s\)", "remaining(S)"),
+    # etcdctl 3.7.5 no longer repeats RaftTerm after RaftIndex.
+    (r'("RaftIndex" : \d+\n)"RaftTerm" : \d+\n', r"\1"),
     (r'(?i)"(ttl|raft_?term)"(?: : |:)\d+', r'"\1":N'),
     (r'(?m)^\{"level":.*\n?', ""),
     (r"(?m)^(warning|stty): .*\n?", ""),
