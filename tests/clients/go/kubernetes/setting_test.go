@@ -68,6 +68,7 @@ type changeable struct{ value.Transformer }
 // setting is an apiserver's store of pods on the server, and what the tests do beside it.
 type setting struct {
 	storage.Interface
+	store       storage.Interface
 	ctx         context.Context
 	client      *kubernetes.Client
 	reads       *storagetesting.KVRecorder
@@ -94,12 +95,13 @@ func newSetting(t *testing.T) *setting {
 	t.Cleanup(compactor.Stop)
 	versioner := storage.APIObjectVersioner{}
 	s.transformer = &changeable{storagetesting.NewPrefixTransformer([]byte(valuePrefix), false)}
-	store, err := etcd3.New(client, compactor, codec, newPod, newPodList, tenant, keyPrefix, pods,
+	store, err := etcd3.New(client, compactor, codec, newPod, newPodList,
+		storagetesting.PodReverseKeyFunc(keyPrefix, true), tenant, keyPrefix, pods,
 		s.transformer, etcd3.NewDefaultLeaseManagerConfig(), etcd3.NewDefaultDecoder(codec, versioner), versioner)
 	require.NoError(t, err)
 	t.Cleanup(store.Close)
 	feature.DefaultFeatureSupportChecker.CheckClient(ctx, client, storage.RequestWatchProgress)
-	s.Interface, s.revision = store, store.CompactRevision
+	s.Interface, s.store, s.revision = store, store, store.CompactRevision
 	return s
 }
 
@@ -131,6 +133,11 @@ func attributes(object runtime.Object) (labels.Set, fields.Set, error) {
 	}, nil
 }
 
+// UnderlyingStorage is the store below the watch cache, if there is a cache.
+func (s *setting) UnderlyingStorage() storage.Interface {
+	return s.store
+}
+
 // UpdatePrefixTransformer and UpdateTransformer are what tests with failing values ask for.
 func (s *setting) UpdatePrefixTransformer(change storagetesting.PrefixTransformerModifier) func() {
 	before := s.transformer.Transformer
@@ -160,8 +167,8 @@ func (s *setting) write(ctx context.Context, t *testing.T) int64 {
 func (s *setting) compact(ctx context.Context, t *testing.T, resourceVersion string) {
 	revision, err := storage.APIObjectVersioner{}.ParseResourceVersion(resourceVersion)
 	require.NoError(t, err)
-	at, _, _, err := etcd3.Compact(ctx, s.client.Client, 0, int64(revision))
-	if err != nil {
+	at, _, compacted, err := etcd3.Compact(ctx, s.client.Client, 0, int64(revision))
+	if err == nil && compacted != int64(revision) { // the first call only learned of an earlier compaction
 		_, _, _, err = etcd3.Compact(ctx, s.client.Client, at, int64(revision))
 	}
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ func TestCreateWithKeyExist(t *testing.T) {
 
 func TestGet(t *testing.T) {
 	s := newSetting(t)
-	storagetesting.RunTestGet(s.ctx, t, s)
+	storagetesting.RunTestGet(s.ctx, t, s, s.write)
 }
 
 func TestDeleteUnconditionalAndConditional(t *testing.T) {

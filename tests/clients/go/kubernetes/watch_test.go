@@ -39,7 +39,8 @@ func TestWatchFromARevision(t *testing.T) {
 func TestWatchDeletes(t *testing.T) {
 	s := newSetting(t)
 	storagetesting.RunTestDeleteTriggerWatch(s.ctx, t, s)
-	storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV(s.ctx, t, s)
+	const namespaced, withoutPrevKV = true, false
+	storagetesting.RunTestWatchDeleteEventObjectHaveLatestRV(s.ctx, t, s, namespaced, withoutPrevKV, nil)
 }
 
 func TestWatchDelayedDelivery(t *testing.T) {
