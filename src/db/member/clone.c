@@ -7,6 +7,9 @@
 #include "db/member/conflict_inner.h"
 #include "db/member/inner.h"
 
+/* The answer to a challenge. */
+enum answer { ANSWER_DEFENDS, ANSWER_YIELDS, ANSWER_STARTS_FIRST };
+
 static uint64_t after_ms(uint64_t ns, unsigned ms)
 {
     return ns + ms * (uint64_t)NS_PER_MS;
@@ -32,12 +35,15 @@ static bool is_silent(const struct clone_hello *hello, const struct clone_connec
 }
 
 /* The challenge carries this member's clock, so that an answer counts only for older hellos. */
-static void challenge(struct member *m, const struct clone_hello *hello)
+static void challenge(struct member *m, const struct clone_hello *hello,
+                      const struct clone_connection *first)
 {
     AUTO(buf_fini) struct buf message = {0};
+    bool has_precedence = !hello->starting || hello->instance <= first->instance;
     buf_append_u8(&message, CLONE_MESSAGE_CHALLENGE);
     buf_append_u64(&message, env_now_ns(m->env));
     buf_append_u64(&message, hello->instance);
+    buf_append_u8(&message, has_precedence);
     /* If it cannot be sent now, the next check repeats it. */
     (void)m->opt.send_back(m->opt.arg, hello->from, buf_slice(&message));
 }
@@ -53,7 +59,7 @@ enum clone_verdict clone_check(struct member *m, const struct clone_hello *hello
     bool has_yielded = p && p->clone.yielded_ns >= hello->arrived_ns;
     if (!first || has_yielded || is_silent(hello, first, env_now_ns(m->env)))
         return CLONE_ACCEPTED;
-    challenge(m, hello);
+    challenge(m, hello, first);
     return CLONE_POSTPONED;
 }
 
@@ -63,12 +69,12 @@ static enum rc take_answer(struct member *m, uint64_t from, struct slice body)
     struct contact *p = find_contact(m->conflict, from);
     struct rd r = {.in = body};
     uint64_t sent_ns = rd_u64(&r);
-    unsigned yields = rd_u8(&r);
-    if (rd_done(&r) != RC_OK || yields > 1 || sent_ns > env_now_ns(m->env))
+    unsigned answer = rd_u8(&r);
+    if (rd_done(&r) != RC_OK || answer > ANSWER_STARTS_FIRST || sent_ns > env_now_ns(m->env))
         return RC_MALFORMED;
-    if (p && (yields || p->lost))
+    if (p && (answer == ANSWER_YIELDS || p->lost))
         p->clone.yielded_ns = sent_ns;
-    else if (p)
+    else if (p && answer == ANSWER_DEFENDS)
         p->clone.defended_ns = sent_ns;
     return RC_OK;
 }
@@ -105,6 +111,19 @@ static void wait_for_all(struct member *m)
         wait_for(m, m->conflict->runs.now.seen[i].member, CLONE_AWAITS_VERDICT, CLONE_ANSWER_MS);
 }
 
+/* Contact was lost before any decision, so the next verdict counts as the first. A member to which
+ * this server has given way keeps the connection if the other server has vanished meanwhile, and
+ * gives no verdict without a new hello. */
+static void begin_again(struct member *m)
+{
+    struct clone_state *s = &m->conflict->clone;
+    size_t n = s->wait_n;
+    s->wait_n = 0;
+    for (size_t i = 0; i < n; i++)
+        if (s->waits[i].stage == CLONE_AWAITS_CHALLENGE)
+            m->opt.reconnect(m->opt.arg, s->waits[i].id);
+}
+
 void clone_review(struct member *m)
 {
     struct conflict *c = m->conflict;
@@ -124,8 +143,8 @@ void clone_review(struct member *m)
     } else if (is_accepted) {
         s->starting = false;
         conflict_report(c);
-    } else { /* contact was lost before any decision, so the next verdict counts as the first */
-        s->wait_n = 0;
+    } else {
+        begin_again(m);
     }
 }
 
@@ -183,24 +202,33 @@ static void outdate_copy(struct conflict *c, uint64_t instance)
     c->clone.outdated = instance;
 }
 
+static enum answer choose_answer(const struct conflict *c, bool newcomer_has_precedence)
+{
+    if (has_lost_data(c))
+        return ANSWER_YIELDS;
+    if (!c->clone.starting)
+        return ANSWER_DEFENDS;
+    return newcomer_has_precedence ? ANSWER_YIELDS : ANSWER_STARTS_FIRST;
+}
+
 static enum rc take_challenge(struct member *m, uint64_t from, struct slice body)
 {
-    AUTO(buf_fini) struct buf answer = {0};
-    struct conflict *c = m->conflict;
-    bool yields = c->clone.starting || has_lost_data(c);
+    AUTO(buf_fini) struct buf message = {0};
     struct rd r = {.in = body};
     uint64_t sent_ns = rd_u64(&r);
     uint64_t newcomer = rd_u64(&r);
-    if (rd_done(&r) != RC_OK)
+    unsigned has_precedence = rd_u8(&r);
+    if (rd_done(&r) != RC_OK || has_precedence > 1)
         return RC_MALFORMED;
-    buf_append_u8(&answer, CLONE_MESSAGE_ANSWER);
-    buf_append_u64(&answer, sent_ns);
-    buf_append_u8(&answer, yields);
-    consensus_send(m->consensus, from, buf_slice(&answer));
-    if (yields) /* that member will accept the other server instead */
+    enum answer answer = choose_answer(m->conflict, has_precedence);
+    buf_append_u8(&message, CLONE_MESSAGE_ANSWER);
+    buf_append_u64(&message, sent_ns);
+    buf_append_u8(&message, (uint8_t)answer);
+    consensus_send(m->consensus, from, buf_slice(&message));
+    if (answer == ANSWER_YIELDS) /* that member will accept the other server instead */
         (void)clone_note_verdict(m, from, CLONE_POSTPONED);
-    else
-        outdate_copy(c, newcomer);
+    else if (answer == ANSWER_DEFENDS)
+        outdate_copy(m->conflict, newcomer);
     return RC_OK;
 }
 

@@ -14,6 +14,8 @@
  *    connect again first.
  * 5. A server that answers a challenge begins a new run. The copy's data is then outdated for the
  *    other members, even if the copy fails to write its record.
+ * 6. Of two starting servers, only the one with the higher instance number gives way. They could
+ *    otherwise displace each other forever.
  *
  * SECURITY.md states the case that remains. The transport calls these functions only for
  * connections that an outbound member opens. */

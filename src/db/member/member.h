@@ -101,6 +101,9 @@ struct member_options {
     /* Send a short message on the connection that member `to` has opened, where no entries are
      * queued before it. Return false if that is not possible now. May be NULL. */
     bool (*send_back)(void *arg, uint64_t to, struct slice message);
+    /* Close this member's connection to member `to`, if it is open, and dial again. Required after
+     * clone_begin. */
+    void (*reconnect)(void *arg, uint64_t to);
     /* Return true if no link to this peer is expected (condition_link). May be NULL. */
     bool (*between_sites)(void *arg, uint64_t peer);
     /* Called when this member has applied its own removal from the cluster and its vote is no

@@ -292,6 +292,13 @@ void peers_wake(struct peers *p, uint64_t to)
         sender_wake(p->senders[at]);
 }
 
+void peers_reconnect_to(struct peers *p, uint64_t to)
+{
+    size_t at = find_sender(p, to);
+    if (at < p->n && sender_is_up(p->senders[at]))
+        sender_reconnect(p->senders[at]);
+}
+
 void peers_metrics(const struct peers *p, struct buf *out)
 {
     peer_stats_print(&p->peer_stats_table, p->opt.self, out);

@@ -114,6 +114,8 @@ bool peers_is_fetching(const struct peers *p);
 
 /* Signal that there is output for member `to` (member_options.wake). */
 void peers_wake(struct peers *p, uint64_t to);
+/* See member_options.reconnect. */
+void peers_reconnect_to(struct peers *p, uint64_t to);
 /* See member_options.send_back. */
 bool peers_send_back(struct peers *p, uint64_t to, struct slice message);
 

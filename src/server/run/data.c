@@ -94,6 +94,13 @@ static bool send_back(void *arg, uint64_t to, struct slice message)
     return s->peer_transport.peers && peers_send_back(s->peer_transport.peers, to, message);
 }
 
+static void reconnect(void *arg, uint64_t to)
+{
+    struct server *s = arg;
+    if (s->peer_transport.peers)
+        peers_reconnect_to(s->peer_transport.peers, to);
+}
+
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     struct server *s = arg;
@@ -167,6 +174,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .loaded = loaded,
                                  .wake = on_peer_output,
                                  .send_back = send_back,
+                                 .reconnect = reconnect,
                                  .between_sites = between_sites,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = server_on_removed,
@@ -360,6 +368,7 @@ static enum rc open_wal(struct server *s, struct err *err)
                                        .open_storage = open_placeholder,
                                        .wake = on_peer_output,
                                        .send_back = send_back,
+                                       .reconnect = reconnect,
                                        .on_stop = server_fail};
     enum rc rc = datadir_make(&s->dir, s->env->disk, err);
     return rc == RC_OK ? member_open(&opt, &s->open.member, err) : rc;

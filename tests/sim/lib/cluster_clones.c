@@ -272,10 +272,7 @@ static void check_stop(struct round *r)
     c->healing = true;
     c->trouble_ns = r->fault_ns = UINT64_MAX;
     c->odds.clone_unmarked_ppm = 0;
-    bool waits = run_copy(r, MS(STOPPED_MS));
-    if (waits && r->copy->up && r->told_ns + MS(MARKED_MS) > c->now_ns) /* it was told just now */
-        waits = run_copy(r, MS(MARKED_MS));
-    if (waits && r->copy->up)
+    if (run_copy(r, MS(STOPPED_MS)) && r->copy->up)
         cluster_fail(c, "a copy still runs %u s after the last fault", STOPPED_MS / 1000);
 }
 

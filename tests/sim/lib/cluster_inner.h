@@ -376,6 +376,7 @@ static inline struct site *site_after(struct cluster *c, const struct site *s)
 /* Defined in cluster_net.c. */
 void net_wake(void *arg, uint64_t to);
 bool net_send_back(void *arg, uint64_t to, struct slice message);
+void net_reconnect(void *arg, uint64_t to);
 void net_pump(struct site *s); /* sends the member's pending messages */
 /* Return the time of the next network event, and its connection in *which. */
 uint64_t net_due(struct cluster *c, struct pipe **which);

@@ -119,6 +119,14 @@ static void lose(struct cluster *c, size_t from, size_t to)
     lose_one(c, from, to);
 }
 
+void net_reconnect(void *arg, uint64_t to)
+{
+    struct site *s = arg;
+    for (const struct site *o = site_after(s->c, NULL); o; o = site_after(s->c, o))
+        if (o->links.id == to && pipe_of(s->c, s->at, o->at)->up)
+            lose(s->c, s->at, o->at);
+}
+
 /* With whom a member wants to be connected: as server/peer/peers.c. */
 static void look_who_is_there(struct site *s)
 {

@@ -264,6 +264,7 @@ void site_make(struct site *s, uint64_t id, const struct consensus_bootstrap *be
                                    .arg = s,
                                    .wake = net_wake,
                                    .send_back = net_send_back,
+                                   .reconnect = net_reconnect,
                                    .on_snapshot = on_snapshot};
     levels_choose(s);
     if (c->prioritized)

@@ -62,6 +62,12 @@ static bool send_back(void *arg, uint64_t to, struct slice message)
     return n->links && n->links->send_back && n->links->send_back(n->links->arg, to, message);
 }
 
+static void reconnect(void *arg, uint64_t to)
+{
+    const struct node *n = arg;
+    n->links->reconnect(n->links->arg, to);
+}
+
 static void on_snapshot(void *arg, uint64_t leader, uint64_t index)
 {
     const struct node *n = arg;
@@ -142,6 +148,7 @@ enum rc node_open(struct node *n, const struct node_place *place, struct err *er
                                  .leader_priority = links ? links->leader_priority : 0,
                                  .wake = on_wake,
                                  .send_back = send_back,
+                                 .reconnect = reconnect,
                                  .on_snapshot = on_snapshot,
                                  .on_removed = on_removed,
                                  .log_dir = "/wal",

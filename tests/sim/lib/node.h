@@ -29,6 +29,7 @@ struct node_links {
     void *arg;
     void (*wake)(void *arg, uint64_t to);
     bool (*send_back)(void *arg, uint64_t to, struct slice message); /* may be NULL */
+    void (*reconnect)(void *arg, uint64_t to); /* only for an outbound member */
     void (*on_snapshot)(void *arg, uint64_t leader, uint64_t index);
 };
 

@@ -107,6 +107,52 @@ static void a_server_that_has_lost_data_cannot_stop_a_newcomer(void **state)
     scenario_fini(&s);
 }
 
+static void challenge(struct site *to, const struct site *from, uint8_t has_precedence)
+{
+    struct buf message = {0};
+    buf_append_u8(&message, CLONE_MESSAGE_CHALLENGE);
+    buf_append_u64(&message, to->c->now_ns);
+    buf_append_u64(&message, 1);
+    buf_append_u8(&message, has_precedence);
+    assert_int_equal(receive(to, from, &message), RC_OK);
+}
+
+/* Returns a leaf of a star that the centre has accepted, and that is still starting. */
+static struct site *restart_leaf(struct scenario *s)
+{
+    struct site *leaf = start(s, 2, 1);
+    site_stop(leaf, false);
+    leaf->start_ns = s->c->now_ns;
+    while (!s->c->pipes[leaf->at][0].up)
+        cluster_step(s->c, UINT64_MAX);
+    assert_true(clone_is_starting(leaf->node.member));
+    return leaf;
+}
+
+static void a_server_that_gave_way_starts_after_the_other_has_vanished(void **state)
+{
+    (void)state;
+    struct scenario s;
+    struct site *leaf = restart_leaf(&s);
+    challenge(leaf, &s.c->sites[0], 1);
+    scenario_pass(&s, 4000);
+    assert_true(clone_is_starting(leaf->node.member));
+    scenario_pass(&s, 4000);
+    assert_false(clone_is_starting(leaf->node.member));
+    scenario_fini(&s);
+}
+
+static void a_starting_server_does_not_wait_for_a_newcomer_without_precedence(void **state)
+{
+    (void)state;
+    struct scenario s;
+    struct site *leaf = restart_leaf(&s);
+    challenge(leaf, &s.c->sites[0], 0);
+    scenario_pass(&s, 2000);
+    assert_false(clone_is_starting(leaf->node.member));
+    scenario_fini(&s);
+}
+
 static void malformed_messages_are_refused(void **state)
 {
     (void)state;
@@ -115,7 +161,7 @@ static void malformed_messages_are_refused(void **state)
     struct buf message = {0};
     struct site *leaf = start(&s, 2, 1);
     struct site *centre = &s.c->sites[0];
-    assert_int_equal(answer(centre, leaf, s.c->now_ns, 2), RC_MALFORMED);
+    assert_int_equal(answer(centre, leaf, s.c->now_ns, 3), RC_MALFORMED);
     assert_int_equal(answer(centre, leaf, s.c->now_ns + 1, 0), RC_MALFORMED);
     buf_append_u8(&message, CLONE_MESSAGE_CHALLENGE);
     buf_append_u64(&message, 1);
@@ -159,6 +205,8 @@ int main(void)
         cmocka_unit_test(a_restart_is_not_delayed_if_all_members_answer),
         cmocka_unit_test(five_members_elect_a_leader_although_the_only_hub_lags),
         cmocka_unit_test(a_server_that_has_lost_data_cannot_stop_a_newcomer),
+        cmocka_unit_test(a_server_that_gave_way_starts_after_the_other_has_vanished),
+        cmocka_unit_test(a_starting_server_does_not_wait_for_a_newcomer_without_precedence),
         cmocka_unit_test(malformed_messages_are_refused),
         cmocka_unit_test(most_copies_are_detectable),
     };
