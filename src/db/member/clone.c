@@ -39,7 +39,8 @@ static void challenge(struct member *m, const struct clone_hello *hello,
                       const struct clone_connection *first)
 {
     AUTO(buf_fini) struct buf message = {0};
-    bool has_precedence = !hello->starting || hello->instance <= first->instance;
+    const struct contact *p = find_contact(m->conflict, hello->from);
+    bool has_precedence = !hello->starting || hello->instance <= first->instance || (p && p->lost);
     buf_append_u8(&message, CLONE_MESSAGE_CHALLENGE);
     buf_append_u64(&message, env_now_ns(m->env));
     buf_append_u64(&message, hello->instance);

@@ -487,8 +487,10 @@ static bool check_hello(struct site *from, struct site *to)
     struct site *caller = find_caller(to, from->links.id);
     const struct pipe *held = caller ? pipe_of(c, caller->at, to->at) : p;
     const struct clone_connection first = {held->instance, held->heard_ns};
+    /* Real instances are random. The odd factor keeps them distinct, but not in order of start. */
+    uint64_t instance = (from->opened_ns * CLUSTER_MEMBERS_MAX + from->at) * 0x9e3779b97f4a7c15u;
     const struct clone_hello hello = {.from = from->links.id,
-                                      .instance = from->opened_ns * CLUSTER_MEMBERS_MAX + from->at,
+                                      .instance = instance,
                                       .starting = clone_is_starting(from->node.member),
                                       .arrived_ns = p->hello_ns ? p->hello_ns : c->now_ns};
     enum clone_verdict verdict = clone_check(to->node.member, &hello, caller ? &first : NULL);
