@@ -8,6 +8,7 @@ import signal
 
 from call_backs import all_write, join_voter
 from cluster import Cluster
+from cluster_restore import sightings
 from harness import MOAT, WAIT_S, check, has, optional, same, test, wait_for
 from previous_release import LAST_RELEASE, Installed, require
 
@@ -78,6 +79,9 @@ def unmarked_copy(scratch):
 @test("a copy does not take the place of a running outbound member when the centre restarts")
 def centre_restarts(scratch):
     cluster, centre, original, _ = star(scratch)
+    # A restarted member waits only for members that it has recorded, about a second after they join.
+    member = cluster.member_id(original)
+    wait_for(lambda: sightings(centre).get(member), WAIT_S, "the centre's record of the original")
     centre.kill()
     copy = copy_of(cluster, original, resume=False)
     copy.start(ready=False)
