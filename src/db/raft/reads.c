@@ -108,7 +108,9 @@ static void ask_voters(void *arg, uint64_t number, uint64_t term)
 
 static void ask_leader(void *arg, uint64_t leader, uint64_t number)
 {
-    send_read_request(arg, leader, MESSAGE_READ_INDEX, (struct message_pair){number, 0});
+    struct consensus *q = arg;
+    send_read_request(q, leader, MESSAGE_READ_INDEX,
+                      (struct message_pair){number, raft_current_term(&q->raft)});
 }
 
 void reads_init(struct consensus *q)
@@ -146,6 +148,37 @@ static void remote_read_ready(struct read_waiter *w, enum rc rc)
     free(r);
 }
 
+/* Return true if a follower's request needs no round. The request shows that the follower was still
+ * in `term` after its reads had arrived. If this leader is in that term too, and the two members
+ * are a quorum, then no later leader had been elected when the reads arrived. */
+static bool confirms_leadership(const struct consensus *q, uint64_t follower, uint64_t term)
+{
+    uint64_t ids[READ_INDEX_VOTERS_MAX];
+    if (!consensus_is_leader(q) || term != raft_current_term(&q->raft) ||
+        raft_commit_index(&q->raft) < q->leader_since)
+        return false;
+    size_t n = driver_voters(q, ids);
+    size_t confirmed = 0;
+    for (size_t i = 0; i < n; i++)
+        confirmed += ids[i] == q->opt.member_id || ids[i] == follower;
+    return confirmed > n / 2;
+}
+
+static void receive_request(struct consensus *q, uint64_t from, struct message_pair request)
+{
+    if (confirms_leadership(q, from, request.value)) {
+        progress_send_pair(q, from, MESSAGE_READ_INDEX_RESP,
+                           (struct message_pair){request.number, acknowledged(q)});
+        return;
+    }
+    struct remote_read *r = mem_zalloc(sizeof(*r));
+    *r = (struct remote_read){.waiter = {.ready = remote_read_ready, .elsewhere = true},
+                              .consensus = q,
+                              .from = from,
+                              .number = request.number};
+    consensus_read(q, &r->waiter);
+}
+
 void reads_receive(struct consensus *q, uint64_t from, enum message_kind kind,
                    struct message_pair pair)
 {
@@ -155,12 +188,6 @@ void reads_receive(struct consensus *q, uint64_t from, enum message_kind kind,
         read_index_answer(&q->reads, from, pair.number, pair.value);
     if (kind == MESSAGE_READ_INDEX_RESP)
         read_index_leader_answer(&q->reads, from, pair.number, pair.value);
-    if (kind == MESSAGE_READ_INDEX) {
-        struct remote_read *r = mem_zalloc(sizeof(*r));
-        *r = (struct remote_read){.waiter = {.ready = remote_read_ready, .elsewhere = true},
-                                  .consensus = q,
-                                  .from = from,
-                                  .number = pair.number};
-        consensus_read(q, &r->waiter);
-    }
+    if (kind == MESSAGE_READ_INDEX)
+        receive_request(q, from, pair);
 }

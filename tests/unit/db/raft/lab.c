@@ -305,7 +305,8 @@ static void grant(struct lab *l, bool pre_vote)
                                                               .vote_granted = true,
                                                               .pre_vote = pre_vote,
                                                               .capacity = UINT16_MAX};
-    lab_receive(l, 1, &m);
+    for (unsigned from = 1; from < consensus_quorum(l->consensus).needed; from++)
+        lab_receive(l, from, &m);
 }
 
 void lab_lead(struct lab *l)

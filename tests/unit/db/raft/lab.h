@@ -74,7 +74,7 @@ void lab_learns(struct lab *l); /* … and LAB_MEMBER as a learner */
 
 /* One of three, with an empty log behind entry 10; everything before is in storage. */
 struct lab *lab_one_of_three(struct lab *l);
-/* The first of the others votes for us. */
+/* Just enough of the other members vote for this one, starting with the first. */
 void lab_lead(struct lab *l);
 
 /* Messages from another member: 1 or 2. What is refused sets `refused`. */

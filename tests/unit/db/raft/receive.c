@@ -473,6 +473,90 @@ static void a_follower_is_told_from_where_it_may_read(void **state)
     lab_fini(l);
 }
 
+/* Send a follower's read request, and return the kind of the leader's only message in return, or 0
+ * if there is none. A response must have the commit index. */
+static unsigned request_read(struct lab *l, unsigned from, uint64_t term)
+{
+    struct lab_talk t;
+    lab_hear(l, from, 4096, &t);
+    lab_forget(&t);
+    lab_receive_pair(l, from, MESSAGE_READ_INDEX, (struct message_pair){5, term});
+    lab_hear(l, from, 4096, &t);
+    assert_true(t.n <= 1);
+    const unsigned kind = t.n > 0 ? t.v[0].kind : 0;
+    if (kind == MESSAGE_READ_INDEX_RESP) {
+        assert_int_equal(t.v[0].pair.number, 5);
+        assert_int_equal(t.v[0].pair.value, consensus_committed(l->consensus));
+    }
+    lab_forget(&t);
+    return kind;
+}
+
+static struct lab *new_leader_of_three(void)
+{
+    struct lab *l = lab_one_of_three(&lab);
+    consensus_connected(l->consensus, LAB_MEMBER + 1, true);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_lead(l);
+    lab_run(l);
+    return l;
+}
+
+static void a_read_request_of_the_same_term_confirms_the_leader_of_three(void **state)
+{
+    (void)state;
+    struct lab *l = new_leader_of_three();
+    lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+    assert_int_equal(request_read(l, 2, consensus_term(l->consensus)), MESSAGE_READ_INDEX_RESP);
+    lab_fini(l);
+}
+
+static void a_read_request_of_another_term_confirms_nothing(void **state)
+{
+    (void)state;
+    for (int difference = -1; difference <= 1; difference += 2) {
+        struct lab *l = new_leader_of_three();
+        lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+        const uint64_t term = consensus_term(l->consensus) + (uint64_t)difference;
+        assert_int_equal(request_read(l, 2, term), MESSAGE_READ_HEARTBEAT);
+        lab_fini(l);
+    }
+}
+
+static void a_read_request_waits_for_the_first_commit_of_the_term(void **state)
+{
+    (void)state;
+    struct lab *l = new_leader_of_three();
+    assert_int_equal(request_read(l, 2, consensus_term(l->consensus)), 0);
+    lab_fini(l);
+}
+
+static void a_read_request_of_a_member_without_a_vote_confirms_nothing(void **state)
+{
+    (void)state;
+    struct lab *l = new_leader_of_three();
+    lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+    consensus_connected(l->consensus, LAB_MEMBER + 3, true);
+    assert_int_equal(request_read(l, 3, consensus_term(l->consensus)), 0);
+    lab_fini(l);
+}
+
+static void a_read_request_does_not_confirm_the_leader_of_four(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    lab_stop(l);
+    lab_members(l, 4, l->snap.index, l->snap.term);
+    lab_started(l);
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_lead(l);
+    lab_run(l);
+    lab_confirm(l, 1, wal_next_index(l->wal) - 1);
+    lab_confirm(l, 2, wal_next_index(l->wal) - 1);
+    assert_int_equal(request_read(l, 2, consensus_term(l->consensus)), MESSAGE_READ_HEARTBEAT);
+    lab_fini(l);
+}
+
 static void what_cannot_be_read_is_refused(void **state)
 {
     static const char *const nonsense[] = {"", "\x01 short", "\x07", "\x08 short", "?"};
@@ -509,6 +593,11 @@ int main(void)
         cmocka_unit_test(a_commit_is_not_answered),
         cmocka_unit_test(a_term_is_confirmed_only_while_it_is_ours),
         cmocka_unit_test(a_follower_is_told_from_where_it_may_read),
+        cmocka_unit_test(a_read_request_of_the_same_term_confirms_the_leader_of_three),
+        cmocka_unit_test(a_read_request_of_another_term_confirms_nothing),
+        cmocka_unit_test(a_read_request_waits_for_the_first_commit_of_the_term),
+        cmocka_unit_test(a_read_request_of_a_member_without_a_vote_confirms_nothing),
+        cmocka_unit_test(a_read_request_does_not_confirm_the_leader_of_four),
         cmocka_unit_test(what_cannot_be_read_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
