@@ -5,8 +5,8 @@
  *
  * While clients write, the sweep is throttled ("gentle"), because writes compete with it for the
  * event loop and the disk. The time slices are then shorter, the deletes wait for the regular
- * database commits, and rows that are not in memory are read in small parts with pauses. The sweep
- * returns to full speed if it would otherwise not keep up with the writes. */
+ * database commits, and rows that are not in memory are read in small parts, one at a time. The
+ * sweep returns to full speed if it would otherwise not keep up with the writes. */
 #include "core/base/compare.h"
 #include "core/base/must.h"
 #include "core/env/metrics.h"
@@ -20,8 +20,6 @@
 /* The deletion of compacted rows stays throttled only while it scans at least this many rows for
  * each row that clients write. */
 #define GENTLE_LEAD 4u
-/* after a disk read, pause for this multiple of the time that the read took */
-#define GENTLE_PAUSE_FACTOR 2u
 
 /* The database stores large values together in one row, so deleting one value may rewrite the
  * others. To keep commits short, every BYTES_PER_DELETE bytes that may be rewritten count as one
@@ -53,22 +51,6 @@ bool kv_sweep_needs_flush(const struct kv *kv)
      * suspension takes effect only after the pending deletes are stored. */
     return kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX || kv->sweep.state != SWEEP_SCANNING ||
            !list_empty(&kv->holds) || !is_gentle(kv);
-}
-
-/* The timer only wakes the event loop, which then continues the sweep. */
-static void on_pause_end(struct timer *t)
-{
-    (void)t;
-}
-
-static void on_loaded(struct kv_load *l)
-{
-    struct kv *kv = CONTAINER_OF(l, struct kv, sweep.load);
-    uint64_t pause_ns = (env_now_ns(kv->env) - kv->sweep.load_ns) * GENTLE_PAUSE_FACTOR;
-    kv->sweep.pause.fire = on_pause_end;
-    if (is_gentle(kv))
-        env_after(kv->env, &kv->sweep.pause,
-                  pause_ns < GENTLE_AFTER_NS ? pause_ns : GENTLE_AFTER_NS);
 }
 
 enum etcd_error kv_compact(struct kv *kv, int64_t rev)
@@ -182,23 +164,20 @@ bool kv_sweep(struct kv *kv)
         return false;
     if (kv->sweep.delete_n >= KV_SWEEP_DELETES_MAX)
         return true;
-    if (kv_load_is_running(&kv->sweep.load) || timer_active(&kv->sweep.pause))
+    if (kv_load_is_running(&kv->sweep.load))
         return false;
     bool gentle = is_gentle(kv);
     uint64_t begun_ns = env_now_ns(kv->env);
     struct pass p = {.kv = kv,
                      .until_ns = begun_ns + (gentle ? GENTLE_SLICE_NS : KV_SWEEP_SLICE_NS)};
-    kv->sweep.load.done = on_loaded;
     kv->sweep.load.small = gentle;
     uint8_t from[REVISION_TOMBSTONE_LEN];
     revision_key_store(from, kv->sweep.next, false);
     enum rc rc =
         kv_scan_cached(kv, &kv->sweep.load, slice_of(from, REVISION_KEY_LEN), sweep_one, &p);
     kv->sweep.scanned += p.visited;
-    if (rc == RC_AGAIN) { /* the rows are being read from disk; continue when they have arrived */
-        kv->sweep.load_ns = env_now_ns(kv->env);
+    if (rc == RC_AGAIN) /* the rows are being read from disk; continue when they have arrived */
         return false;
-    }
     if (rc != RC_OK) { /* storage has failed; reads will report the error */
         if (rc == RC_CORRUPT)
             stop_at_damage(kv);

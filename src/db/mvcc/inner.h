@@ -113,8 +113,6 @@ struct kv {
          * swept completely. */
         bool hashed;
         struct kv_load load;
-        uint64_t load_ns;    /* when the load began */
-        struct timer pause;  /* active while the sweep pauses to leave disk time to clients */
         uint64_t written_ns; /* when a flush last stored new revisions; 0 if none has */
         size_t written;      /* rows that clients have written during this sweep */
         size_t scanned;      /* rows that this sweep has visited */

@@ -44,7 +44,6 @@ void kv_loads_fini(struct kv *kv)
     if (!kv->loader)
         return;
     kv_load_cancel(&kv->sweep.load);
-    timer_stop(kv->env->timers, &kv->sweep.pause);
     kv_load_cancel(&kv->hash_load);
     must(list_empty(&kv->loader->waiting));
     worker_drain(kv->env->workers, QUEUE_READ);

@@ -16,8 +16,8 @@
 #define LOAD_BYTES_MAX   (1u << 20) /* limit on one load's bytes; the last value may exceed it */
 #define LOAD_RUNNING_MAX 2u         /* maximum concurrent jobs; waiting loads are merged */
 /* Bytes that a throttled scan (kv_load.small) loads at a time. A WAL sync may have to wait for one
- * such read. */
-#define LOAD_SMALL_BYTES (32u << 10)
+ * such read. Smaller reads would make a compaction much slower, but writes hardly faster. */
+#define LOAD_SMALL_BYTES (128u << 10)
 /* Keys that kv_load_check_range examines for one load. Further keys are assumed to be in memory. */
 #define LOAD_CHECKS_MAX 16384u
 

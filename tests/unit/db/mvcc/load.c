@@ -303,12 +303,12 @@ static void test_hash_and_compaction_wait_for_their_rows(void **state)
     }
 }
 
-/* Sweep a cold store whose loads take 1 ms, and write some rows before each load. Returns the
- * number of loads after which the sweep paused. */
-static unsigned count_pauses(unsigned rows_per_load)
+/* Sweep a cold store, and write some rows before each of 20 loads. Each load must follow the
+ * previous one without a pause. Returns how often the deletes waited for a regular commit. */
+static unsigned count_gentle_turns(unsigned rows_per_load)
 {
     struct cold c;
-    unsigned pauses = 0;
+    unsigned gentle = 0;
     open_warm(&c);
     cool(&c, ALWAYS);
     c.lab.now_ns = NS_PER_S;
@@ -319,26 +319,21 @@ static unsigned count_pauses(unsigned rows_per_load)
             lab_put(&c.lab, "other", "");
         lab_flush(&c.lab);
         (void)kv_sweep(c.lab.kv);
+        gentle += turns > 0 && !kv_flush_urgent(c.lab.kv); /* the first turn finds no row */
         c.lab.now_ns += NS_PER_MS;
         assert_true(run_load(&c));
-        if (timers_next(&c.lab.timers) == TIMERS_NEVER)
-            continue;
-        pauses++;
-        assert_false(kv_sweep(c.lab.kv) || kv_flush_urgent(c.lab.kv) || run_load(&c));
-        assert_int_equal(timers_next(&c.lab.timers), c.lab.now_ns + 2 * NS_PER_MS);
-        c.lab.now_ns = timers_next(&c.lab.timers);
-        lab_run(&c.lab);
+        assert_false(run_load(&c));
     }
     close_cold(&c);
-    return pauses;
+    return gentle;
 }
 
 static void test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind(void **state)
 {
     (void)state;
-    assert_int_equal(count_pauses(0), 0);
-    assert_int_equal(count_pauses(1), 20);
-    assert_int_equal(count_pauses(KV_SWEEP_DELETES_MAX * 2 / 5), 2);
+    assert_int_equal(count_gentle_turns(0), 0);
+    assert_int_equal(count_gentle_turns(1), 19);
+    assert_int_equal(count_gentle_turns(KV_SWEEP_DELETES_MAX * 2 / 5), 1);
 }
 
 static void must_not_end(struct kv_load *l)
