@@ -3,7 +3,7 @@ import subprocess
 import time
 from typing import Any, List, Optional, Tuple
 
-from .load import Failed
+from .load import Failed, Figures
 from .server import Server, encode, wait_for
 
 SIZE = 3
@@ -56,6 +56,7 @@ class Cluster:
         self.command = command
         self.home = home
         self.members: List[Member] = []
+        self.is_moat = name in ("moat", "other")
 
     def create(self) -> None:
         """Replace the members by new ones that are not started yet."""
@@ -86,6 +87,10 @@ class Cluster:
         if not leader:
             raise Failed(f"{self.name} has lost its leader")
         return leader, [m for m in self.members if m is not leader]
+
+    def leader_changes(self) -> Figures:
+        """Return a counter of elections: the highest Raft term."""
+        return {"elections": max(int(member.status()["raftTerm"]) for member in self.members)}
 
     def erase(self) -> None:
         """Kill all members, and remove their data."""

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import List, Set
 
+from . import quiet
 from .load import Failed
 
 VALUE_BYTES = 4000  # with its key, a value fills one page, so the file is as large as the data
@@ -15,8 +16,6 @@ SYS_PIDFD_OPEN = 434  # portable builds of Python lack os.pidfd_open
 SYS_PROCESS_MADVISE = 440
 MADV_PAGEOUT = 21
 STEP_BYTES = 1 << 30  # the kernel accepts less than 2 GiB in one call
-# A virtual machine returns freed memory to its host, which stalls it for tens of milliseconds.
-SETTLE_S = 4
 REMOVAL_PAUSE_S = 3
 CACHED_SHARE_MAX = 0.05
 CACHED_BYTES_MAX = 8 << 20  # a running server reads a few pages again at once
@@ -84,6 +83,7 @@ def cached_pages(path: Path) -> Set[int]:
 def evict(directory: str, pid: int = 0) -> None:
     """Remove a data directory from the page cache. `pid` is its server, if that is running."""
     db = database(directory)
+    quiet.WATCH.before_freeing()
     for path in [db] if pid else files(directory):
         with open(path, "rb") as file:
             os.fsync(file.fileno())
@@ -93,12 +93,12 @@ def evict(directory: str, pid: int = 0) -> None:
     cached = cached_bytes(db)
     if cached > max(CACHED_BYTES_MAX, CACHED_SHARE_MAX * db.stat().st_size):
         raise Failed(f"{cached >> 20} MB of {db} remain in the page cache")
-    time.sleep(SETTLE_S * min(1, db.stat().st_size / STEP_BYTES))
 
 
 def read_ms(directory: str) -> float:
     """Return the time to read a stopped server's database sequentially from the disk."""
     evict(directory)
+    quiet.wait()
     room = bytearray(4 << 20)
     with open(database(directory), "rb", buffering=0) as file:
         os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_SEQUENTIAL)
@@ -127,5 +127,6 @@ def write_ms(directory: str, size: int) -> float:
         file.flush()
         os.fsync(file.fileno())
     ms = (time.monotonic() - began) * 1e3
+    quiet.WATCH.before_freeing()
     path.unlink()
     return ms

@@ -1,15 +1,11 @@
 """The rows about gigabytes of data that are not in the page cache."""
-import argparse
-import contextlib
 import functools
 import shutil
-import subprocess
 import time
-from typing import Callable, Dict, List
+from typing import Callable, Dict
 
-from . import cgroup, disk, scrub
-from .beside import LEAD_S, PUTS, UNTIL_STOPPED, beside
-from .cluster import Cluster
+from . import disk, quiet, scrub
+from .beside import LEAD_S, PUTS, UNTIL_STOPPED
 from .load import Failed, Figures, say
 from .server import Server
 from .session import Session
@@ -18,7 +14,6 @@ QUOTA = 1 << 36
 VALUES = f"-v {disk.VALUE_BYTES}"
 WARM_KEYS = 1000
 HOT = "range -P /hot/ -k 1 -B 256 -r 1000 -m 1000"
-REWRITTEN_SHARE = 0.05  # of the keys, at random, so that a compaction has work all over the file
 
 
 def keys_of(gigabytes: float) -> int:
@@ -59,6 +54,7 @@ def cold_start(keys: int, clean: bool, server: Server, _: int) -> Figures:
     else:
         server.kill()
     disk.evict(server.dir)
+    quiet.wait()
     figures = {**server.start(), **figures}
     if server.count("/big/") != keys:
         raise Failed("keys are missing after the start")
@@ -75,66 +71,12 @@ def hot_key(keys: int, cold: bool, seconds: float, server: Server, r: int) -> Fi
     else:
         server.load(f"{others} -q -k {WARM_KEYS} -n {WARM_KEYS}")
     server.load(f"{HOT} -n 10")
+    quiet.wait()
     with server.begin(f"{others} -k {keys if cold else WARM_KEYS} -s {r} {UNTIL_STOPPED}") as load:
         time.sleep(LEAD_S)
         hot = server.load(f"{HOT} -t {seconds}")
         load.stop()
     return {"p99_ms": hot["p99"] / 1e3, "longest_ms": hot["max"]}
-
-
-def compaction(server: Server, keys: int, args: argparse.Namespace) -> Figures:
-    """Return the put latency before and during a compaction with a cold page cache."""
-    finished = []
-
-    def compact() -> None:
-        with server.begin_compaction() as load, contextlib.suppress(subprocess.TimeoutExpired):
-            load.process.wait(args.window)
-            finished.append(load.wait())
-
-    server.load(f"put -P /big/ -k {keys} -n {int(keys * REWRITTEN_SHARE)} {VALUES} -c 10 -m 20")
-    disk.wait_for_removals(server.home)  # by then, the puts are also in the database
-    disk.evict(server.dir, server.process.pid)
-    server.load(f"{PUTS} -t 1")  # the pages that these puts need are read before the measurement
-    figures = beside(server, PUTS, args.window, compact)
-    if not finished:
-        figures["unfinished_ms"] = figures.pop("took_ms")
-    return figures
-
-
-def term(servers: List[Server]) -> int:
-    """Return the highest Raft term. Each election raises it."""
-    return max(int(server.status()["raftTerm"]) for server in servers)
-
-
-def largest(args: argparse.Namespace, server: Server, _: int) -> Figures:
-    """Grow a single member, and compact it."""
-    keys = keys_of(args.largest)
-    grow(server, WARM_KEYS)
-    before = term([server])
-    grow(server, keys)
-    return {**compaction(server, keys, args), "elections": term([server]) - before}
-
-
-def limited(args: argparse.Namespace, cluster: Cluster, _: int) -> Figures:
-    """Load, read and compact three members whose data is four times their memory limit."""
-    keys = keys_of(4 * (args.memory << 20) / 1e9)
-    require_room(cluster.home, 3 * keys)
-    cluster.create()
-    with contextlib.ExitStack() as cleanup:
-        for member in cluster.members:
-            enter = cleanup.enter_context(cgroup.limited(member.name, args.memory))
-            member.command = [*enter, *member.command]
-            member.quota = QUOTA
-        cleanup.callback(cluster.erase)
-        cluster.start()
-        leader, _followers = cluster.settled()
-        before = term(list(cluster.members))
-        leader.fill("/big/", keys, VALUES)
-        for member in cluster.members:
-            member.load(f"range -P /big/ -k {keys} -B {disk.VALUE_BYTES} -c 64 -t {args.seconds}")
-        figures = compaction(cluster.settled()[0], keys, args)
-        figures["elections"] = term(list(cluster.members)) - before
-    return figures
 
 
 def measure_member(session: Session, server: Server) -> None:
@@ -157,20 +99,10 @@ def measure_member(session: Session, server: Server) -> None:
         session.measure(row, [server], action)
     for row, cold in gets.items():
         session.measure(row, [server], functools.partial(hot_key, keys, cold, args.seconds))
-    if args.etcd_too or server.name in ("moat", "other"):
-        session.measure(f"puts during a compaction of one member with {args.largest:g} GB", [server],
-                        functools.partial(largest, args), 1)
     server.erase()
 
 
 def measure(session: Session) -> None:
     """Measure all rows."""
-    args = session.args
     for _, server in session.turns(session.servers(), 1):
         measure_member(session, server)
-    row = f"puts during a compaction of three members with data four times their {args.memory} MB"
-    clusters = [c for c in session.clusters() if args.etcd_too or c.name in ("moat", "other")]
-    try:
-        session.measure(row, clusters, functools.partial(limited, args), 1)
-    except cgroup.Unavailable as why:
-        session.table.data["left_out"][row] = str(why)

@@ -40,7 +40,7 @@ PARTS: Dict[str, Part] = {
     "cluster": Part("bench/cluster --seconds 1 --kills 10 --keys 125000 --rest 3 --skip 'memory,another disk'",
                     (ETCD_34, ETCD_37)),
     "calm": Part("build/tests/sim/moat-cluster --calm", target="tests/sim/moat-cluster", table=False),
-    "large": Part("bench/large --no-34 --seconds 2 --largest 10", (ETCD_37,)),
+    "large": Part("bench/large --no-34 --seconds 2", (ETCD_37,)),
     "costs": Part("bench/costs", (ETCD_37,)),
     "degraded": Part("bench/degraded --rounds 1", (ETCD_37, API_SERVER)),
     "degraded-ssh": Part("bench/degraded --ssh --rounds 1 --skip disk,sync", (SSHD,)),

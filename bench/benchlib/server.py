@@ -14,6 +14,7 @@ import time
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional
 
+from . import quiet
 from .load import KVLOAD, PATIENCE_S, STALL_S, Failed, Figures, Load, require_running
 
 QUOTA = 8 << 30
@@ -132,6 +133,7 @@ class Server:
 
     def erase(self) -> None:
         """Kill the server, and remove its data."""
+        quiet.WATCH.before_freeing()
         self.kill()
         shutil.rmtree(self.dir, ignore_errors=True)
 

@@ -10,6 +10,7 @@ import sys
 import tempfile
 from typing import Callable, Dict, Iterator, List, Optional, Protocol, Sequence, Tuple, TypeVar
 
+from . import quiet
 from .cluster import Cluster
 from .load import BUILD, KVLOAD, MOAT, PEERS, Failed, Figures, build, say
 from .server import Server
@@ -136,6 +137,7 @@ class Session:
         """Measure a row. The action gets the subject and the number of the round."""
 
         def one_round(subject: Subject, r: int) -> None:
+            quiet.wait()
             self.record(row, subject.name, action(subject, r))
 
         if self.wanted(row):
