@@ -417,7 +417,15 @@ static SSL_CTX *tls_new(struct client *c)
     SSL_CTX_set_verify(ctx, SSL_VERIFY_NONE, NULL);
     SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-    if (c->load->opt.resume) {
+    const struct options *opt = &c->load->opt;
+    if (opt->cert_file &&
+        (SSL_CTX_use_certificate_chain_file(ctx, opt->cert_file) != 1 ||
+         SSL_CTX_use_PrivateKey_file(ctx, opt->key_file, SSL_FILETYPE_PEM) != 1)) {
+        fprintf(stderr, "kvload: cannot load the certificate %s with the key %s\n", opt->cert_file,
+                opt->key_file);
+        exit(1);
+    }
+    if (opt->resume) {
         SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
         SSL_CTX_sess_set_new_cb(ctx, on_session);
     }

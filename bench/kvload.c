@@ -42,6 +42,8 @@ static const char usage_text[] =
     "  -W            a stream for each watcher     -I SECONDS  hold idle watchers\n"
     "  -R            TLS, resuming sessions      -A TOKEN    of a logged-in user\n"
     "  -i ID         lease of fill's keys          -B BYTES    a shorter response fails\n"
+    "  -V BYTES      random sizes, from -v to this -a          watch the whole prefix\n"
+    "  -C FILE       client certificate for -T     -K FILE     its private key\n"
     "\n"
     "lease grants consecutive IDs, offset by -s.\n"
     "leaseput and renew use the first -k IDs of -s 0.\n"
@@ -147,6 +149,18 @@ static void set_option(struct options *o, int letter, char *value)
     case 'A':
         o->token = value;
         break;
+    case 'C':
+        o->cert_file = value;
+        break;
+    case 'K':
+        o->key_file = value;
+        break;
+    case 'a':
+        o->whole_prefix = true;
+        break;
+    case 'V':
+        o->value_max = atoi(value);
+        break;
     case 'T':
         o->tls = true;
         break;
@@ -222,10 +236,14 @@ static struct options parse(int argc, char **argv)
     o.op = op_of(argv[1]);
     optind = 2;
     for (int letter;
-         (letter = getopt(argc, argv, "A:B:i:e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
+         (letter = getopt(argc, argv, "aA:B:C:K:V:i:e:c:m:n:t:k:qv:l:P:p:RTL:w:Wr:I:s:")) != -1;)
         set_option(&o, letter, optarg);
     if (o.connections < 1 || o.streams < 1 || o.keys < 1 || o.value_bytes < 0 || o.ops < 0)
         refuse("a number is too small");
+    if (!o.cert_file != !o.key_file)
+        refuse("-C and -K need each other");
+    if (o.value_max < o.value_bytes)
+        o.value_max = o.value_bytes;
     if (o.ops == 0 && o.seconds <= 0)
         o.seconds = SECONDS_DEFAULT;
     return o;
@@ -235,8 +253,8 @@ static struct options parse(int argc, char **argv)
 
 static void fill_value(struct load *l)
 {
-    l->value = malloc((size_t)l->opt.value_bytes + 1);
-    for (int i = 0; i < l->opt.value_bytes; i++)
+    l->value = malloc((size_t)l->opt.value_max + 1);
+    for (int i = 0; i < l->opt.value_max; i++)
         l->value[i] = "0123456789abcdef"[load_random(l) & 15];
 }
 

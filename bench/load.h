@@ -38,8 +38,10 @@ struct options {
     char host[HOST_MAX];
     int port;
     bool tls;
-    bool resume;       /* the session of the connection before */
-    const char *token; /* sent with each call; NULL: none */
+    bool resume;           /* the session of the connection before */
+    const char *token;     /* sent with each call; NULL: none */
+    const char *cert_file; /* the client's certificate; NULL: none */
+    const char *key_file;
     int connections;
     int streams;    /* in flight on each connection */
     int64_t ops;    /* 0: until seconds have passed */
@@ -49,6 +51,7 @@ struct options {
     bool sequential;
     int64_t first_key; /* where a sequence of keys or lease IDs begins; seeds random keys */
     int value_bytes;
+    int value_max; /* above value_bytes: each value has a random size between the two */
     int64_t limit; /* of a list; the revision of a compaction */
     char prefix[PREFIX_MAX];
     int64_t lease_ttl;
@@ -56,6 +59,7 @@ struct options {
     int64_t response_min; /* bytes; a shorter response is a failure */
     int64_t watchers;
     bool stream_each;    /* a stream for each watcher */
+    bool whole_prefix;   /* each watcher watches all keys of the prefix */
     double hold_seconds; /* idle watchers */
     int servers[SERVERS_MAX];
     int server_n;

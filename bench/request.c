@@ -93,11 +93,14 @@ static int64_t next_key(struct load *l)
     return (int64_t)(load_random(l) % (uint64_t)l->opt.keys);
 }
 
-static void put_put(struct writer *w, const struct load *l, const char *key, size_t key_len,
+static void put_put(struct writer *w, struct load *l, const char *key, size_t key_len,
                     int64_t lease)
 {
+    size_t size = (size_t)l->opt.value_bytes;
+    if (l->opt.value_max > l->opt.value_bytes)
+        size += load_random(l) % ((size_t)l->opt.value_max - size + 1);
     put_bytes(w, KV_KEY, key, key_len);
-    put_bytes(w, PUT_VALUE, l->value, (size_t)l->opt.value_bytes);
+    put_bytes(w, PUT_VALUE, l->value, size);
     put_number(w, PUT_LEASE, lease);
 }
 
@@ -120,7 +123,7 @@ static void put_list(struct writer *w, struct load *l, enum op op)
 }
 
 /* If the key's version is below 2^40, put it, else get it: one compare, one put. */
-static void put_txn(struct writer *w, const struct load *l, const char *key, size_t key_len)
+static void put_txn(struct writer *w, struct load *l, const char *key, size_t key_len)
 {
     size_t compare = begin_message(w, TXN_COMPARE);
     put_number(w, COMPARE_RESULT, COMPARE_LESS);
@@ -214,7 +217,7 @@ static size_t frame(struct writer *w)
 
 size_t request_room(const struct options *opt)
 {
-    return ((size_t)opt->value_bytes + 1024) * (opt->op == OP_FILL ? FILL_PUTS : 1);
+    return ((size_t)opt->value_max + 1024) * (opt->op == OP_FILL ? FILL_PUTS : 1);
 }
 
 size_t request_encode(struct load *l, enum op op, int64_t number, uint8_t *out)
@@ -230,7 +233,13 @@ size_t request_watch(const struct load *l, int64_t i, uint8_t *out)
     char key[KEY_MAX];
     size_t create = begin_message(&w, WATCH_CREATE);
     size_t n = make_key(l, i, key);
+    if (l->opt.whole_prefix)
+        n = strlen(l->opt.prefix);
     put_bytes(&w, KV_KEY, key, n);
+    if (l->opt.whole_prefix) {
+        key[n - 1]++;
+        put_bytes(&w, RANGE_END, key, n);
+    }
     end_message(&w, create);
     return frame(&w);
 }

@@ -137,7 +137,8 @@ void watch_run(struct load *l)
         double end = now_seconds() + l->opt.hold_seconds;
         while (now_seconds() < end)
             client_pump(l->client, 100);
-        printf("op=watch_idle held=%.0fs ", l->opt.hold_seconds);
+        printf("op=watch_idle held=%.0fs events=%lld ", l->opt.hold_seconds,
+               (long long)l->watch_events);
         print_growth(l, before, usage_now(l));
     }
     if (l->opt.op == OP_WATCH)

@@ -1,7 +1,7 @@
 """Three members of one program on this machine."""
 import subprocess
 import time
-from typing import Any, List, Optional, Tuple
+from typing import Any, List, Optional, Tuple, Type
 
 from .load import Failed, Figures
 from .server import Server, encode, wait_for
@@ -19,8 +19,12 @@ class Member(Server):
         self.peer_url = f"http://127.0.0.1:{self.peer_port}"
         self.state = "new"
 
+    def client_urls(self) -> str:
+        """Return the URLs at which the member listens for clients."""
+        return f"http://127.0.0.1:{self.port}"
+
     def arguments(self) -> List[str]:
-        client = f"http://127.0.0.1:{self.port}"
+        client = self.client_urls()
         members = ",".join(f"{m.name}={m.peer_url}" for m in self.cluster.members)
         return [*self.command, f"--name={self.name}", f"--data-dir={self.dir}",
                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
@@ -58,10 +62,10 @@ class Cluster:
         self.members: List[Member] = []
         self.is_moat = name in ("moat", "other")
 
-    def create(self) -> None:
+    def create(self, kind: Type[Member] = Member) -> None:
         """Replace the members by new ones that are not started yet."""
         self.erase()
-        self.members = [Member(self, i, self.home) for i in range(SIZE)]
+        self.members = [kind(self, i, self.home) for i in range(SIZE)]
 
     def start(self) -> float:
         """Start the members, and return the milliseconds until one reports that it leads."""
