@@ -1,9 +1,9 @@
 """Three members of one program on this machine."""
 import subprocess
 import time
-from typing import Any, List, Optional, Tuple
+from typing import Any, List, Optional, Tuple, Type
 
-from .load import Failed
+from .load import Failed, Figures
 from .server import Server, encode, wait_for
 
 SIZE = 3
@@ -19,8 +19,12 @@ class Member(Server):
         self.peer_url = f"http://127.0.0.1:{self.peer_port}"
         self.state = "new"
 
+    def client_urls(self) -> str:
+        """Return the URLs at which the member listens for clients."""
+        return f"http://127.0.0.1:{self.port}"
+
     def arguments(self) -> List[str]:
-        client = f"http://127.0.0.1:{self.port}"
+        client = self.client_urls()
         members = ",".join(f"{m.name}={m.peer_url}" for m in self.cluster.members)
         return [*self.command, f"--name={self.name}", f"--data-dir={self.dir}",
                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
@@ -56,11 +60,12 @@ class Cluster:
         self.command = command
         self.home = home
         self.members: List[Member] = []
+        self.is_moat = name in ("moat", "other")
 
-    def create(self) -> None:
+    def create(self, kind: Type[Member] = Member) -> None:
         """Replace the members by new ones that are not started yet."""
         self.erase()
-        self.members = [Member(self, i, self.home) for i in range(SIZE)]
+        self.members = [kind(self, i, self.home) for i in range(SIZE)]
 
     def start(self) -> float:
         """Start the members, and return the milliseconds until one reports that it leads."""
@@ -86,6 +91,10 @@ class Cluster:
         if not leader:
             raise Failed(f"{self.name} has lost its leader")
         return leader, [m for m in self.members if m is not leader]
+
+    def leader_changes(self) -> Figures:
+        """Return a counter of elections: the highest Raft term."""
+        return {"elections": max(int(member.status()["raftTerm"]) for member in self.members)}
 
     def erase(self) -> None:
         """Kill all members, and remove their data."""
