@@ -139,6 +139,17 @@ static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, si
     return rc == RC_NO_SPACE && plan.packs ? RC_AGAIN : rc;
 }
 
+/* Start to write the last batch, so that the disk works while the next batch is prepared. Wait for
+ * the previous batch first. Otherwise a fast import fills the device's queue, and each WAL sync on
+ * the same disk waits for that whole queue. The kernel may report a failed write only once. */
+static enum rc start_writeback(const struct store *s)
+{
+    if (sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
+        return RC_OK;
+    bool is_unsupported = errno == ENOSYS || errno == EOPNOTSUPP || errno == EPERM;
+    return is_unsupported ? RC_OK : RC_IO;
+}
+
 static enum rc store_commit(struct storage *base, const struct storage_op *ops, size_t n)
 {
     struct store *s = store_of(base);
@@ -163,10 +174,8 @@ static enum rc store_commit(struct storage *base, const struct storage_op *ops, 
      * deletes have space. */
     if (rc == RC_OK && released)
         rc = reserve_ensure(&s->reserve, s->end, s->free_bytes, s->page_bytes);
-    /* Start writeback now, so that the disk works while the next batch is prepared. The final sync
-     * reports any failure. */
     if (rc == RC_OK && s->bulk_load)
-        (void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+        rc = start_writeback(s);
     store_note_room(s);
     rc = final(s, rc);
     store_unlock(&s->commit_lock);

@@ -50,7 +50,7 @@ struct store_options {
     /* The member ID to record in the database file, under the same conditions as cluster_id.
      * Offline tools pass 0 to record no member. */
     uint64_t member_id;
-    /* If set, commits do not wait for the disk, and a power loss before storage_sync can damage the
+    /* If set, commits do not sync the file, and a power loss before storage_sync can damage the
      * whole file. The caller must discard the file unless storage_sync follows the last commit. */
     bool bulk_load;
     /* Do not read the file ahead when opening it, because the caller may not scan it.

@@ -12,8 +12,9 @@
 #include "db/bbolt/reader.h"
 #include "db/mvcc/storage.h"
 
-#define IMPORT_BATCH_OPS   10000u
-#define IMPORT_BATCH_BYTES (16u << 20)
+#define IMPORT_BATCH_OPS 10000u
+/* A running member's WAL sync on the same disk may have to wait until a whole batch is written. */
+#define IMPORT_BATCH_BYTES (4u << 20)
 /* A server starts this far above the snapshot's Raft term, because clients such as Patroni reject a
  * lower term. Elections may have followed the snapshot, and etcd 3.4 stores no term in it. */
 #define IMPORT_TERM_STEP 1000000u

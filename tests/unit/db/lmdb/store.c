@@ -5,6 +5,8 @@
 #include "core/base/cc.h"
 #include "db/lmdb/impl.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
@@ -447,6 +449,36 @@ static void a_view_that_cannot_move_says_so(void **state)
     holds(p, TABLE_META, "k", "v");
 }
 
+static unsigned writeback_waits;
+static int writeback_errno;
+
+/* Replaces the C library's function in this program. */
+int sync_file_range(int fd, off_t offset, off_t count, unsigned flags)
+{
+    (void)fd;
+    (void)offset;
+    (void)count;
+    writeback_waits += (flags & SYNC_FILE_RANGE_WAIT_BEFORE) != 0;
+    errno = writeback_errno;
+    return writeback_errno != 0 ? -1 : 0;
+}
+
+static void a_bulk_load_waits_for_the_previous_batch_and_notices_its_failure(void **state)
+{
+    struct place *p = *state;
+    const struct storage_op op = op_put(TABLE_META, "k", "v");
+    p->opt.bulk_load = true;
+    assert_int_equal(place_open(p), RC_OK);
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
+    assert_int_equal(writeback_waits, 1);
+    writeback_errno = ENOSYS;
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
+    writeback_errno = ENOSPC;
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_IO);
+    writeback_errno = 0;
+    assert_int_equal(storage_sync(p->s), RC_IO);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, place_setup, place_teardown)
 
 int main(void)
@@ -467,6 +499,7 @@ int main(void)
         TEST(used_bytes_are_exact),
         TEST(killed_at_any_time_it_is_whole),
         TEST(a_view_that_cannot_move_says_so),
+        TEST(a_bulk_load_waits_for_the_previous_batch_and_notices_its_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
  * damage in any row is refused. */
 #include "db/snapshot/import.h"
 #include "../bbolt/file.h"
+#include "core/base/compare.h"
 #include "db/mvcc/map_storage.h"
 #include "db/state/meta.h"
 #include "db/v2store/rows.h"
@@ -126,6 +127,37 @@ static void revisions_can_be_raised(void **state)
     lab_close(&l);
 }
 
+static void note_largest_batch(void *arg, uint64_t done, uint64_t bytes)
+{
+    uint64_t *largest_and_done = arg;
+    (void)bytes;
+    largest_and_done[0] = max_u64(largest_and_done[0], done - largest_and_done[1]);
+    largest_and_done[1] = done;
+}
+
+/* A WAL sync on the same disk may have to wait for a whole batch. */
+static void a_batch_ends_after_4_mib(void **state)
+{
+    (void)state;
+    static const uint8_t value[1u << 20];
+    struct lab l;
+    struct import_result r;
+    uint64_t largest_and_done[2] = {0};
+    const struct import_options opt = {.arg = largest_and_done, .progress = note_largest_batch};
+    lab_open(&l);
+    for (unsigned i = 0; i < 6; i++) {
+        kv_begin(l.kv);
+        kv_put(l.kv, SLICE_LIT("large"), slice_of(value, sizeof(value)), 0);
+        kv_end(l.kv);
+    }
+    lab_flush(&l);
+    struct buf file = lab_snapshot(&l);
+    assert_int_equal(import(&l, buf_slice(&file), &opt, &r), RC_OK);
+    assert_int_equal(largest_and_done[0] >> 20, 4);
+    buf_fini(&file);
+    lab_close(&l);
+}
+
 struct one_row {
     const char *bucket;
     struct slice key;
@@ -231,6 +263,7 @@ int main(void)
         cmocka_unit_test(the_v2_store_travels_whole_or_not_at_all),
         cmocka_unit_test(no_entry_of_the_new_log_has_granted_a_lease),
         cmocka_unit_test(revisions_can_be_raised),
+        cmocka_unit_test(a_batch_ends_after_4_mib),
         cmocka_unit_test(what_a_row_must_be_is_checked),
         cmocka_unit_test(a_history_that_contradicts_itself_is_refused),
         cmocka_unit_test(a_file_of_another_program_is_foreign),
