@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define PARTIAL_PATH "%s/db.tmp.received" /* etcd also removes db.tmp* when it starts */
-#define SYNC_BYTES   (32u << 20)          /* one large sync would delay those of the WAL */
+#define SYNC_BYTES   (8u << 20)           /* one large sync would delay those of the WAL */
 
 enum step { STEP_NONE, STEP_WRITE, STEP_KEEP, STEP_DISCARD };
 

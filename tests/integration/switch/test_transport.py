@@ -6,13 +6,14 @@ import http.server
 import json
 import os
 import queue
+import shutil
 import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pb
-from harness import WAIT_S, Client, check, free_port, has, same, test, tls_client_context, wait_for
+from harness import WAIT_S, Client, LeftOut, check, free_port, has, same, test, tls_client_context, wait_for
 from switching import CLUSTER, MAINTENANCE, Switching
 
 LEASE = "/etcdserverpb.Lease/"
@@ -272,6 +273,22 @@ def unusable_snapshots(scratch):
         same(sorted(snap.iterdir()), before)
         cluster.client(0).put(b"the member still serves")
     member.logs("switch.snapshot_failed", "waits for the leader's next snapshot")
+
+
+@test("a swapped member syncs a leader's snapshot after each 8 MiB", tier="ci")
+def snapshot_syncs(scratch):
+    if not shutil.which("strace"):
+        raise LeftOut("there is no strace")
+    cluster = Switching(scratch, size=1).start()
+    learner = add_absent_learner(cluster)
+    member, trace = cluster.members[0], Path(scratch.sub("trace"))
+    command = member.use_moat().command()
+    member.command = lambda: ["strace", "-Dfqqy", "-efdatasync", f"-o{trace}", *command]
+    cluster.swap(0)
+    message = MESSAGE.encode(type=SNAP, to=member.id, sender=learner, term=1000, snapshot={
+        "metadata": {"conf": {"voters": [member.id, learner]}, "index": 1000, "term": 1000}})
+    same(Port(cluster, 0, learner).ask("/raft/snapshot", framed(message) + bytes(20 << 20))[0], 500)
+    same(trace.read_text("utf-8").count("db.tmp.received"), 3, "at 8 MiB, at 16 MiB and at the end")
 
 
 @test("every peer route of a swapped member needs an allowed certificate, and no peer is sent plain HTTP")
