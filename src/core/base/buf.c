@@ -10,6 +10,14 @@
 
 #define BUF_CAP_MIN 64 /* bytes */
 
+/* glibc's memcpy may use the instruction `rep movsb` for more than COPY_PIECE bytes. On AMD's Zen
+ * 3, that instruction is 20 times slower if the destination's offset in its page is 1 to
+ * SLOW_DISTANCE bytes above the source's (glibc bug 30994). Buffers whose sizes are powers of two
+ * often lie at just such a distance. */
+#define COPY_PIECE    2048u
+#define SLOW_DISTANCE 31u
+#define PAGE_BYTES    4096u
+
 void buf_fini(struct buf *b)
 {
     if (b->p) /* most that are there for a rare case stay empty */
@@ -42,9 +50,20 @@ uint8_t *buf_extend(struct buf *b, size_t n)
     return at;
 }
 
+static NOINLINE void append_large(struct buf *b, const uint8_t *from, size_t n)
+{
+    uint8_t *to = buf_extend(b, n);
+    size_t distance = ((uintptr_t)to - (uintptr_t)from) % PAGE_BYTES;
+    size_t piece = distance > 0 && distance <= SLOW_DISTANCE ? COPY_PIECE : n;
+    for (size_t at = 0; at < n; at += piece)
+        memcpy(to + at, from + at, n - at < piece ? n - at : piece);
+}
+
 void buf_append(struct buf *b, const void *p, size_t n)
 {
-    if (n)
+    if (n > COPY_PIECE)
+        append_large(b, p, n);
+    else if (n)
         memcpy(buf_extend(b, n), p, n);
 }
 

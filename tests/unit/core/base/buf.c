@@ -31,6 +31,20 @@ static void grows_without_losing_a_byte(void **state)
         assert_int_equal(b.p[i], (uint8_t)i);
 }
 
+static void a_large_append_is_whole_at_any_distance_within_a_page(void **state)
+{
+    (void)state;
+    uint8_t from[3 * 4096];
+    for (size_t i = 0; i < sizeof(from); i++)
+        from[i] = (uint8_t)(i % 251);
+    AUTO(buf_fini) struct buf b = {0};
+    for (size_t at = 0; at < 4096; at++) {
+        buf_clear(&b);
+        buf_append(&b, from + at, 5000);
+        assert_true(slice_eq(buf_slice(&b), slice_of(from + at, 5000)));
+    }
+}
+
 static void reserve_keeps_the_place(void **state)
 {
     (void)state;
@@ -87,6 +101,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(appends_in_order),
         cmocka_unit_test(grows_without_losing_a_byte),
+        cmocka_unit_test(a_large_append_is_whole_at_any_distance_within_a_page),
         cmocka_unit_test(reserve_keeps_the_place),
         cmocka_unit_test(there_is_a_place_also_for_nothing),
         cmocka_unit_test(a_long_printf_is_whole),
