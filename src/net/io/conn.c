@@ -282,7 +282,7 @@ static void on_writable(struct io_conn *c)
 static ssize_t receive(struct io_conn *c)
 {
     c->loop->stats.recvs++;
-    ssize_t n = recv(c->fd, c->loop->in, c->reads_in_bulk ? IO_BULK_READ_MAX : IO_READ_MAX, 0);
+    ssize_t n = recv(c->fd, c->loop->in, c->bulk_read ? c->bulk_read : IO_READ_MAX, 0);
     if (n <= 0)
         return n;
     c->last_read = (size_t)n;
@@ -330,7 +330,7 @@ static void on_readable(struct io_conn *c)
         /* Stop reading for now. If the protocol layer has just paused the connection, return
          * without calling update_interest. The socket then stays polled, which is cheaper, because
          * most pauses end within the same loop iteration. */
-        if ((size_t)n < IO_READ_MAX || c->reads_in_bulk || (c->paused && c->state == CONN_OPEN))
+        if ((size_t)n < IO_READ_MAX || c->bulk_read || (c->paused && c->state == CONN_OPEN))
             return;
     }
 }
@@ -575,9 +575,10 @@ void io_conn_limit_backoff(struct io_conn *c)
     (void)setsockopt(c->fd, IPPROTO_TCP, RTO_MAX_MS_OPTION, &ms, sizeof(ms));
 }
 
-void io_conn_read_in_bulk(struct io_conn *c)
+void io_conn_read_in_bulk(struct io_conn *c, uint32_t bytes)
 {
-    c->reads_in_bulk = true;
+    must(bytes <= IO_BULK_READ_MAX);
+    c->bulk_read = bytes;
 }
 
 struct layer_below *io_conn_below(struct io_conn *c)

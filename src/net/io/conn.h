@@ -58,9 +58,10 @@ void io_conn_limit_unsent(struct io_conn *c, uint32_t bytes);
 /* Retransmit at least once per second, so that data arrives soon after an outage. Use it only for a
  * direction with little data. It has no effect before Linux 6.15. */
 void io_conn_limit_backoff(struct io_conn *c);
-/* Read up to IO_BULK_READ_MAX bytes, once per loop iteration. Linux sizes the receive buffer by the
- * bytes that are read per round trip, so small reads throttle a fast sender nearby. */
-void io_conn_read_in_bulk(struct io_conn *c);
+/* Read up to this many bytes, at most IO_BULK_READ_MAX, once per loop iteration. Linux sizes the
+ * receive buffer by the bytes that are read per round trip, so small reads throttle a fast sender
+ * nearby. */
+void io_conn_read_in_bulk(struct io_conn *c, uint32_t bytes);
 
 struct layer_below *io_conn_below(struct io_conn *c);
 struct slice io_conn_peer(const struct io_conn *c);

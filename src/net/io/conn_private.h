@@ -70,7 +70,7 @@ struct io_conn {
     enum conn_state state;
     enum rc why;    /* in CONN_FINISHING, the result code to close the protocol layer with */
     enum rc broken; /* a pending socket error; input that has already arrived is delivered first */
-    bool reads_in_bulk;
+    uint32_t bulk_read; /* see io_conn_read_in_bulk; 0 for ordinary reads */
     bool cut;
     bool paused;
     /* The peer hung up while reading was paused. Polling for the hang-up has stopped, because it

@@ -16,6 +16,7 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* Freed memory blocks are normally cached for reuse (core/base/recycle.h). Disable that under
  * AddressSanitizer, which detects a use after free only in blocks that were really freed. */
@@ -199,7 +200,10 @@ enum rc io_loop_new(const struct io_loop_options *opt, struct io_loop **out, str
     list_init(&loop->children);
     list_init(&loop->dirty);
     list_init(&loop->busy_shares);
-    loop->in = mem_alloc(IO_BULK_READ_MAX);
+    /* The kernel often copies from the start of a page. With malloc's offset of 16 bytes, that is
+     * the slow case that core/base/buf.c describes. */
+    loop->in = aligned_alloc((size_t)sysconf(_SC_PAGESIZE), IO_BULK_READ_MAX);
+    must(loop->in);
     /* Allocate the buffer at its full size. Growing it would leave unwiped copies of sent data in
      * memory. */
     buf_reserve(&loop->out.own, (size_t)2 * IO_EMIT_MAX);

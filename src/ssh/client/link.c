@@ -405,7 +405,7 @@ static struct layer *on_connect(void *arg, struct io_conn *c, struct slice peer)
         snprintf(l->peer, sizeof(l->peer), "%.*s", (int)peer.n, (const char *)peer.p);
     l->dial = NULL;
     l->conn = c;
-    io_conn_read_in_bulk(c);
+    io_conn_read_in_bulk(c, IO_BULK_READ_MAX);
     if (l->opt.unsent_max)
         io_conn_limit_unsent(c, l->opt.unsent_max);
     if (!l->opt.host->proxy_url)

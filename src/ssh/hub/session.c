@@ -77,6 +77,9 @@ static void on_ready(void *arg)
     cc->ready = true;
     ssh_session_share(cc->session, &cc->account->share);
     io_conn_share(cc->conn, cc->account->io);
+    /* Read the usual bytes per loop iteration in one call. A packet that spans two reads is
+     * copied, and each read may send a TCP acknowledgement. */
+    io_conn_read_in_bulk(cc->conn, IO_READS_PER_TURN * IO_READ_MAX);
     cc->since_ns = cc->used_ns = env_now_ns(hub->env);
     hub->counts.sessions++;
     hub->counts.logins++;

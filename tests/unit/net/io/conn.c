@@ -91,6 +91,23 @@ static void flushes_once_per_turn(void **state)
     close(fd);
 }
 
+static void reads_in_bulk_with_one_call_into_whole_pages(void **state)
+{
+    static const char bytes[150 << 10];
+    struct rig *r = *state;
+    rig_listen(r, IO_ADDRESS_UNIX, IO_LIMITS_DEFAULT);
+    int fd;
+    struct stack *s = rig_pair(r, &fd);
+    s->sink = true;
+    s->pause_at = 1;
+    io_conn_read_in_bulk(s->conn, 128 << 10);
+    put_all(fd, bytes, sizeof(bytes));
+    rig_turns(r, 2);
+    assert_int_equal(s->fed, 128 << 10);
+    assert_int_equal((uintptr_t)r->loop->in % 4096, 0);
+    close(fd);
+}
+
 /* 0 under the sanitizers' allocators: they check other things. */
 static size_t heap_bytes(void)
 {
@@ -614,6 +631,7 @@ int main(void)
         T(each_half_ends_by_itself),
         T(keeps_a_long_stream_whole),
         T(flushes_once_per_turn),
+        T(reads_in_bulk_with_one_call_into_whole_pages),
         T(slow_reader_costs_one_emit),
         T(keeps_the_order_in_partial_writes),
         T(half_a_connection_learns_that_its_peer_is_gone),
