@@ -125,7 +125,8 @@ static struct ssh_channel *channel_new(struct ssh_session *s, enum ssh_channel_s
                               .soon.fire = on_soon,
                               .number = number,
                               .local_window_max = SSH_WINDOW_MIN,
-                              .local_window = SSH_WINDOW_MIN};
+                              .local_window = SSH_WINDOW_MIN,
+                              .openssh_limit = SSH_WINDOW_OPENSSH};
     list_init(&c->in_sending);
     s->channels[number] = c;
     s->facts.channels++;

@@ -24,6 +24,8 @@
  * time */
 #define SSH_WINDOW_PER_MS (400u << 10)
 #define SSH_WINDOW_MAX    (16u << 20) /* largest window on any link */
+/* size up to which a channel window grows for an OpenSSH peer that does not fill it (flow.c) */
+#define SSH_WINDOW_OPENSSH (4u << 20)
 /* maximum total growth of all channel windows of one session */
 #define SSH_WINDOWS_GROWN_MAX (64u << 20)
 #define SSH_DATA_MAX          (32u << 10) /* maximum channel data per packet */

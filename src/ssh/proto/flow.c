@@ -91,6 +91,27 @@ void flow_close(struct ssh_channel *c, enum rc why)
 
 /* ---- Receiving ---- */
 
+/* Count n received bytes, and raise c->openssh_limit if the window limits the peer's rate.
+ *
+ * OpenSSH reads as much input as the window allows, even if TCP cannot send it yet. Before 10.7, it
+ * copies the whole buffer each time it adds 32 KiB, so a window far above what TCP carries in one
+ * round trip costs seconds of CPU time. The window may therefore double only after the peer has
+ * sent a whole window in about one round trip. */
+static void limit_for_openssh(struct ssh_channel *c, size_t n)
+{
+    if (c->timed_left == 0)
+        return;
+    c->timed_left -= (uint32_t)min_u64(c->timed_left, n);
+    if (c->timed_left > 0 || c->timed_size < SSH_WINDOW_OPENSSH)
+        return;
+    /* The first step has a smaller margin, because Linux's default send buffer lets TCP carry
+     * almost SSH_WINDOW_OPENSSH bytes per round trip, but no more. */
+    uint64_t rtt_ns = c->session->rtt_ns;
+    uint64_t margin_ns = c->timed_size == SSH_WINDOW_OPENSSH ? rtt_ns / 8 : rtt_ns / 4;
+    if (env_now_ns(c->env) - c->timed_ns <= rtt_ns + margin_ns)
+        c->openssh_limit = 2 * c->timed_size;
+}
+
 /* Grow the receive window by up to three times the consumed bytes (`passed`), so that it quadruples
  * per round trip. Return the increase.
  *
@@ -100,6 +121,8 @@ static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
     size_t for_way = min_u64(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
+    if (ssh_peer_is_openssh(s))
+        for_way = min_u64(for_way, c->openssh_limit);
     size_t share = SSH_WINDOW_MIN +
                    (SSH_WINDOWS_GROWN_MAX - s->grown + c->local_window_max - SSH_WINDOW_MIN) / 2;
     size_t wanted = min_u64(for_way > SSH_WINDOW_NEAR ? for_way : SSH_WINDOW_NEAR, share);
@@ -126,6 +149,10 @@ static void adjust_window(struct ssh_channel *c)
     if (backlog == 0 && !c->paused && !c->finishing)
         passed += grow(c, passed);
     c->local_window += passed;
+    if (c->timed_left == 0) {
+        c->timed_left = c->timed_size = c->local_window;
+        c->timed_ns = env_now_ns(c->env);
+    }
     ssh_send(c->session, MSG_CHANNEL_WINDOW_ADJUST, "uu", c->peer_number, passed);
 }
 
@@ -140,6 +167,7 @@ void flow_receive(struct ssh_channel *c, struct slice bytes)
 {
     if (c->finishing || bytes.n == 0)
         return;
+    limit_for_openssh(c, bytes.n);
     if (!c->paused && c->backlog.n == 0) {
         feed(c, bytes);
         return;

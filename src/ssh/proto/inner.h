@@ -245,6 +245,12 @@ struct ssh_channel {
     struct buf backlog;        /* data received while the protocol layer was paused */
     size_t backlog_at;         /* bytes of `backlog` already delivered to the protocol layer */
     bool paused;
+    /* The time that an OpenSSH peer needs to send one whole window decides how far the window may
+     * grow. See limit_for_openssh in flow.c. */
+    uint32_t openssh_limit;
+    uint32_t timed_size; /* size of the window that is being timed */
+    uint32_t timed_left; /* bytes of that window that have not arrived; 0 if none is being timed */
+    uint64_t timed_ns;   /* when that window was granted */
 
     /* From the protocol layer to the peer. */
     enum ssh_input_state input_state;
@@ -294,6 +300,11 @@ static inline bool ssh_is_over(const struct ssh_session *s)
 static inline bool ssh_peer_is_moat(const struct ssh_session *s)
 {
     return !s->role || slice_has_prefix(slice_str(s->facts.version), SLICE_LIT(SSH_PRODUCT));
+}
+
+static inline bool ssh_peer_is_openssh(const struct ssh_session *s)
+{
+    return slice_has_prefix(slice_str(s->facts.version), SLICE_LIT("SSH-2.0-OpenSSH_"));
 }
 
 /* exchange.c */

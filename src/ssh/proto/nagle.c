@@ -98,8 +98,7 @@ void nagle_received(struct ssh_session *s)
  * SSH_CHECKPOINTS_FEW). */
 static bool is_sshd_with_nagle(const struct ssh_session *s)
 {
-    return s->role && !s->role->is_server &&
-           slice_has_prefix(slice_str(s->facts.version), SLICE_LIT("SSH-2.0-OpenSSH_")) &&
+    return s->role && !s->role->is_server && ssh_peer_is_openssh(s) &&
            strverscmp(s->facts.version, "SSH-2.0-OpenSSH_10.1") < 0;
 }
 

@@ -1,5 +1,6 @@
 #include "ssh/proto/server.h"
 
+#include "core/base/compare.h"
 #include "core/base/mem.h"
 #include "core/base/must.h"
 #include "core/base/text.h"
@@ -23,9 +24,10 @@ struct ssh_server {
     unsigned tries_left;
     bool has_tried;
     uint64_t messages_left;
-    bool proved;       /* the key passed to the `login` callback came with a valid signature */
-    struct buf offer;  /* algorithm and blob of an offered key, echoed in PK_OK */
-    bool awaits_proof; /* PK_OK was sent, but no signature has followed */
+    bool proved;         /* the key passed to the `login` callback came with a valid signature */
+    struct buf offer;    /* algorithm and blob of an offered key, echoed in PK_OK */
+    bool awaits_proof;   /* PK_OK was sent, but no signature has followed */
+    uint64_t service_ns; /* when the service request was accepted */
     struct err failure;
 };
 
@@ -233,6 +235,10 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
 {
     if (server_of(s)->messages_left-- == 0)
         return too_many(s);
+    /* OpenSSH's ssh answers SERVICE_ACCEPT at once, which gives a more exact round-trip time than
+     * the key exchange. Other clients may send their request without waiting. */
+    if (s->phase == PHASE_LOGIN && ssh_peer_is_openssh(s))
+        s->rtt_ns = min_u64(s->rtt_ns, env_now_ns(s->env) - server_of(s)->service_ns);
     if (type == MSG_USERAUTH_REQUEST && s->phase == PHASE_LOGIN)
         return take_request(s, r);
     if (type != MSG_SERVICE_REQUEST || !slice_eq(ssh_rd_string(r), SLICE_LIT("ssh-userauth")))
@@ -241,6 +247,7 @@ static enum rc handle_message(struct ssh_session *s, unsigned type, struct rd *r
      * each attempt. */
     if (s->phase == PHASE_SERVICE)
         ssh_set_phase(s, PHASE_LOGIN);
+    server_of(s)->service_ns = env_now_ns(s->env);
     ssh_send(s, MSG_SERVICE_ACCEPT, "t", "ssh-userauth");
     return rd_done(r);
 }

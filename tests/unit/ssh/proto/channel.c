@@ -42,6 +42,35 @@ static void a_window_grows_to_fill_a_long_way_and_no_further(void **state)
     }
 }
 
+/* Return the server's window after an upload over a round trip of 40 ms, with at most `flying`
+ * bytes on their way. The client's key exchange takes 30 ms longer. */
+static size_t window_after_upload(const char *version, size_t flying)
+{
+    AUTO(lab_fini) struct lab lab;
+    lab_init(&lab, 1);
+    lab.delay_ns = 20 * NS_PER_MS;
+    lab.think_ns = 30 * NS_PER_MS;
+    lab.flying_max = flying;
+    lab.any_bytes = true;
+    lab_start(&lab, false);
+    LAB_UNTIL(&lab, lab.server.session->phase >= PHASE_SERVICE);
+    lab.server.session->facts.version = version;
+    LAB_UNTIL(&lab, lab.client.ready);
+    struct stream *s = lab_open(&lab.client, 0, 24 * MIB, 0);
+    s->stays = true;
+    LAB_UNTIL(&lab, far(s)->got == 24 * MIB);
+    return far(s)->channel->local_window_max;
+}
+
+static void a_window_for_openssh_grows_only_while_it_limits_the_rate(void **state)
+{
+    (void)state;
+    const char *openssh = "SSH-2.0-OpenSSH_9.2p1";
+    assert_int_equal(window_after_upload(openssh, MIB), SSH_WINDOW_OPENSSH);
+    assert_in_range(window_after_upload(openssh, 32 * MIB), 12 * MIB, SSH_WINDOW_MAX);
+    assert_in_range(window_after_upload("SSH-2.0-Go", MIB), 12 * MIB, SSH_WINDOW_MAX);
+}
+
 static void a_slow_key_exchange_does_not_enlarge_the_window(void **state)
 {
     (void)state;
@@ -369,6 +398,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_reader_costs_one_window_and_holds_up_nobody),
         cmocka_unit_test(a_window_grows_to_fill_a_long_way_and_no_further),
+        cmocka_unit_test(a_window_for_openssh_grows_only_while_it_limits_the_rate),
         cmocka_unit_test(a_slow_key_exchange_does_not_enlarge_the_window),
         cmocka_unit_test(a_finished_channel_is_aborted_only_if_its_data_makes_no_progress),
         cmocka_unit_test(refusals_keep_their_codes_and_sentences_apart),
