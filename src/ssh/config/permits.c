@@ -39,6 +39,16 @@ static enum rc bad_port(const char *text, struct err *err)
                    text);
 }
 
+/* Normalize a host here, once, because each forwarded connection searches the whole list. */
+static const char *normalized(const char *host, struct arena *arena)
+{
+    struct address addr;
+    if (!address_set(slice_str(host), 0, false, &addr))
+        return host;
+    address_normalize(&addr);
+    return strcmp(addr.name, host) == 0 ? host : arena_string(arena, slice_str(addr.name));
+}
+
 static enum rc parse_port(enum sshconf_permit_use use, struct arena *arena,
                           struct sshconf_permit *p, struct err *err)
 {
@@ -51,6 +61,7 @@ static enum rc parse_port(enum sshconf_permit_use use, struct arena *arena,
         return bad_port(p->text, err);
     p->kind = SSHCONF_PERMIT_PORT;
     p->name = arena_string(arena, host);
+    p->normal = normalized(p->name, arena);
     p->literal = p->port != SSHCONF_PORT_ANY;
     return RC_OK;
 }

@@ -21,6 +21,7 @@ struct sshconf_permit {
     const char *text; /* the entry as written in the file */
     /* the host without brackets ("*" if only a port was given), the path, or "" */
     const char *name;
+    const char *normal; /* for SSHCONF_PERMIT_PORT: the host after address_normalize */
     uint16_t port;
     /* true if the entry has a numeric port (with any host), or a path without wildcards */
     bool literal;

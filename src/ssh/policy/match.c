@@ -43,16 +43,6 @@ static bool path_fits(const char *pattern, const char *path)
     return !*pattern && !*path;
 }
 
-static bool is_same_host(const char *written, struct address asked)
-{
-    struct address addr;
-    if (!address_set(slice_str(written), asked.port, false, &addr))
-        return false;
-    address_normalize(&addr);
-    address_normalize(&asked);
-    return address_eq(&addr, &asked);
-}
-
 /* Match a listen host as sshd does: it converts the requested host to lower case but not the
  * pattern, so a pattern with capitals never matches. */
 static bool listen_host_fits(const char *pattern, const char *host)
@@ -62,26 +52,26 @@ static bool listen_host_fits(const char *pattern, const char *host)
 }
 
 /* Match a HOST:PORT entry. As in sshd(8), the host is a pattern in permitlisten, but either "*" or
- * a literal name in permitopen. */
+ * a literal name in permitopen. `normal` is the requested host after address_normalize. */
 static enum permit_fit port_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
-                                bool strict, const struct address *asked)
+                                bool strict, const struct address *asked, const char *normal)
 {
     if (asked->is_path || (p->port != SSHCONF_PORT_ANY && p->port != asked->port))
         return PERMIT_MISSES;
-    bool same = strict ? strcmp(p->name, asked->name) == 0 : is_same_host(p->name, *asked);
+    bool same = strict ? strcmp(p->name, asked->name) == 0 : strcmp(p->normal, normal) == 0;
     if (use == SSHCONF_TO_LISTEN)
         return fit_of((same && !strict) || listen_host_fits(p->name, asked->name), p->literal);
     return strcmp(p->name, "*") == 0 ? PERMIT_COVERS : fit_of(same, p->literal);
 }
 
 static enum permit_fit entry_fit(const struct sshconf_permit *p, enum sshconf_permit_use use,
-                                 bool strict, const struct address *asked)
+                                 bool strict, const struct address *asked, const char *normal)
 {
     switch (p->kind) {
     case SSHCONF_PERMIT_ANY:
         return fit_of(!asked->is_path, false);
     case SSHCONF_PERMIT_PORT:
-        return port_fit(p, use, strict, asked);
+        return port_fit(p, use, strict, asked, normal);
     case SSHCONF_PERMIT_ANY_PATH:
         return fit_of(asked->is_path, false);
     case SSHCONF_PERMIT_PATH:
@@ -97,12 +87,25 @@ struct permit_match permit_match_list(const struct sshconf_permits *list,
                                       const struct address *asked)
 {
     struct permit_match best = {PERMIT_MISSES, ""};
+    struct address normal = *asked;
+    address_normalize(&normal);
     for (size_t i = 0; i < list->n && best.fit != PERMIT_NAMES; i++) {
-        enum permit_fit fit = entry_fit(&list->entries[i], use, strict, asked);
+        enum permit_fit fit = entry_fit(&list->entries[i], use, strict, asked, normal.name);
         if (fit > best.fit)
             best = (struct permit_match){fit, list->entries[i].text};
     }
     return best;
+}
+
+size_t permit_match_next(const struct sshconf_permits *list, size_t from,
+                         const struct address *asked)
+{
+    struct address normal = *asked;
+    address_normalize(&normal);
+    while (from < list->n && entry_fit(&list->entries[from], SSHCONF_TO_OPEN, false, asked,
+                                       normal.name) == PERMIT_MISSES)
+        from++;
+    return from;
 }
 
 bool permit_is_nowhere(const struct sshconf_permit *p)

@@ -21,6 +21,10 @@ struct permit_match {
 struct permit_match permit_match_list(const struct sshconf_permits *list,
                                       enum sshconf_permit_use use, bool strict,
                                       const struct address *asked);
+/* Return the index of the first entry, starting at index `from`, that permits a local forward to
+ * `asked`. Return list->n if there is none. */
+size_t permit_match_next(const struct sshconf_permits *list, size_t from,
+                         const struct address *asked);
 
 /* Return true if a permitopen or permitlisten entry permits nothing: it is "none", or the broadcast
  * address, which is used instead because sshd does not accept "none" there. */

@@ -68,12 +68,9 @@ static void narrow(const struct sshconf_permits *list, struct address *target)
 {
     struct address agreed = *target;
     bool found = false;
-    for (size_t i = 0; i < list->n; i++) {
-        const struct sshconf_permits one = {.entries = &list->entries[i], .n = 1};
+    for (size_t i = 0; (i = permit_match_next(list, i, target)) < list->n; i++) {
         struct address addr = *target;
-        if (permit_match_list(&one, SSHCONF_TO_OPEN, false, target).fit == PERMIT_MISSES)
-            continue;
-        address_narrow(&addr, one.entries->name);
+        address_narrow(&addr, list->entries[i].name);
         if (found && !address_eq(&addr, &agreed))
             return;
         agreed = addr;

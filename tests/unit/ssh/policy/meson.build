@@ -4,6 +4,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [folders['ssh/policy'], cmocka]),
+      dependencies: [folders['ssh/policy'], cmocka],
+      link_args: name == 'reach' ? ['-Wl,--wrap=address_normalize'] : []),
     kwargs: tap)
 endforeach

@@ -539,6 +539,36 @@ static void a_slip_in_the_policy_is_told_with_its_place(void **state)
     }
 }
 
+/* The linker puts this function in the place of address_normalize (meson.build). */
+void counted_normalize(struct address *p) __asm__("__wrap_address_normalize");
+void real_normalize(struct address *p) __asm__("__real_address_normalize");
+
+static size_t normalized;
+
+void counted_normalize(struct address *p)
+{
+    normalized++;
+    real_normalize(p);
+}
+
+static void a_forward_does_not_normalize_each_permitopen_entry(void **state)
+{
+    AUTO(scene_fini) struct scene s;
+    struct permit_opening o;
+    (void)state;
+    scene_init(&s, &(struct row){.asks = "db.example:80"});
+    for (unsigned left = 100; left > 0; left--)
+        assert_int_equal(sshconf_permits_add(&s.asker.options.open, SSHCONF_TO_OPEN,
+                                             left > 1 ? "other:80" : "DB.example.:80", &s.arena,
+                                             NULL),
+                         RC_OK);
+    normalized = 0;
+    permit_open(&s.hub, &s.asker, &s.asked, &o);
+    assert_true(o.dials);
+    assert_string_equal(o.target.name, "db.example.");
+    assert_in_range(normalized, 1, 10);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -555,6 +585,7 @@ int main(void)
         cmocka_unit_test(an_owner_names_keys_as_far_as_the_policy_lets_it),
         cmocka_unit_test(each_limit_comes_from_the_first_rule_that_has_it),
         cmocka_unit_test(a_slip_in_the_policy_is_told_with_its_place),
+        cmocka_unit_test(a_forward_does_not_normalize_each_permitopen_entry),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
