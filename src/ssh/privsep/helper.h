@@ -14,8 +14,10 @@
 
 #include <sys/types.h>
 
-/* maximum number of requests sent to a helper and not answered yet; further requests are queued */
-#define HELPER_WINDOW  16u
+/* The maximum number of requests sent to a helper and not answered yet, and of responses handled in
+ * one loop iteration. Further requests wait in fair queues. Keep the number small: the helper works
+ * in arrival order, and no account's time slice covers the responses. */
+#define HELPER_WINDOW  4u
 #define HELPER_EXIT_MS 5000 /* how long the hub waits for a helper to exit */
 
 struct helper {

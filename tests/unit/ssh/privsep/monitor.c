@@ -293,6 +293,24 @@ static void test_a_canceled_bind_takes_back_its_own_socket_alone(void **state)
     assert_true(access("gone", F_OK) != 0 && access("kept", F_OK) == 0);
 }
 
+static void count_answer(void *count, int fd, const struct err *err)
+{
+    (void)fd, (void)err;
+    *(unsigned *)count += lab.rc == RC_COUNT; /* only until the awaited request is answered */
+}
+
+static void test_a_request_waits_for_few_requests_of_another_account(void **state)
+{
+    static unsigned earlier;
+    (void)state;
+    for (unsigned i = 0; i < 32; i++)
+        monitor_connect(lab.monitor, &(struct monitor_socket){"other", "/absent"}, count_answer,
+                        &earlier);
+    monitor_connect(lab.monitor, &(struct monitor_socket){"third", "/absent"}, on_done, NULL);
+    assert_int_equal(outcome(), RC_PERMISSION);
+    assert_in_range(earlier, 1, 5);
+}
+
 static void test_no_other_name_leads_anywhere(void **state)
 {
     (void)state;
@@ -487,6 +505,7 @@ int main(void)
         TEST(test_as_in_sshd_a_strict_hub_replaces_its_own_socket),
         TEST(test_only_stale_sockets_are_replaced_unasked),
         TEST(test_a_canceled_bind_takes_back_its_own_socket_alone),
+        TEST(test_a_request_waits_for_few_requests_of_another_account),
         TEST(test_no_other_name_leads_anywhere),
         TEST(test_an_account_that_nobody_can_enter_has_no_sockets),
         TEST(test_the_monitor_enforces_the_settings_for_sockets_itself),
