@@ -61,6 +61,23 @@ kubernetes_programs()
     tools/previous-release 5865cc1e 7746ec72
 }
 
+# speed_builds COMMIT - build that release and this source in the same way, in build/soak/speed/old and new.
+# The programs of tools/previous-release are not optimized, and build/ may have any options.
+speed_builds()
+{
+    local side work=build/soak/speed
+    rm -rf $work
+    mkdir -p $work/old/tree $work/new
+    git archive "$1" | tar -x -C $work/old/tree
+    meson setup $work/old/build $work/old/tree -Dbuildtype=debugoptimized -Dtests=false
+    meson setup $work/new/build . -Dbuildtype=debugoptimized -Dtests=false
+    for side in old new; do
+        ninja -C $work/$side/build --quiet src/cmd/moat
+        mv $work/$side/build/src/cmd/moat $work/$side/moat
+        rm -rf $work/$side/build $work/$side/tree
+    done
+}
+
 # strictly COMMAND... - fail on a skip that CI would not accept either.
 strictly()
 {

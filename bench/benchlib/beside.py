@@ -2,6 +2,7 @@
 import time
 from typing import Callable
 
+from . import quiet
 from .load import Figures, disturbance
 from .server import Server
 
@@ -16,6 +17,7 @@ LEAD_S = 0.1  # for kvload to connect
 def beside(server: Server, load: str, seconds: float, event: Callable[[], object]) -> Figures:
     """Run the load for some seconds, and then again for as long as the event takes."""
     server.load("put -P /others/ -k 1 -n 1")
+    quiet.wait()
     before = server.load(f"{load} -t {seconds}")
     with server.begin(f"{load} {UNTIL_STOPPED}") as during:
         time.sleep(LEAD_S)

@@ -3,8 +3,9 @@ import subprocess
 import time
 from typing import Any, List, Optional, Tuple, Type
 
-from .load import Failed, Figures
-from .server import Server, encode, wait_for
+from .load import Failed
+from .server import MOATS, Server, encode, wait_for
+from .transfers import Leadership
 
 SIZE = 3
 PROBE = {"key": encode("probe"), "value": encode("x")}
@@ -60,7 +61,7 @@ class Cluster:
         self.command = command
         self.home = home
         self.members: List[Member] = []
-        self.is_moat = name in ("moat", "other")
+        self.is_moat = name in MOATS
 
     def create(self, kind: Type[Member] = Member) -> None:
         """Replace the members by new ones that are not started yet."""
@@ -92,9 +93,10 @@ class Cluster:
             raise Failed(f"{self.name} has lost its leader")
         return leader, [m for m in self.members if m is not leader]
 
-    def leader_changes(self) -> Figures:
-        """Return a counter of elections: the highest Raft term."""
-        return {"elections": max(int(member.status()["raftTerm"]) for member in self.members)}
+    def leadership(self) -> Leadership:
+        """Return what tells how often the leader has changed."""
+        return Leadership(max(int(member.status()["raftTerm"]) for member in self.members),
+                          {member.process.pid: member.metrics() for member in self.members})
 
     def erase(self) -> None:
         """Kill all members, and remove their data."""

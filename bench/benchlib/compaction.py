@@ -1,9 +1,9 @@
 """The rows about a compaction of data that is not in the page cache, while a client puts."""
 import contextlib
 import functools
-from typing import Sequence
+from typing import Dict, Sequence
 
-from . import cgroup, disk, quiet
+from . import cgroup, disk, transfers
 from .beside import PUTS, beside
 from .cluster import Cluster
 from .large import QUOTA, VALUES, grow, keys_of, require_room
@@ -25,7 +25,6 @@ def compact(members: Sequence[Server], keys: int, seconds: float, r: int) -> Fig
     for member in members:
         disk.evict(member.dir, member.process.pid)
     server.load(f"{PUTS} -t 1")  # the pages that these puts need are read before the measurement
-    quiet.wait()
     return beside(server, PUTS, seconds, lambda: server.begin_compaction().wait(COMPACTION_MAX_S))
 
 
@@ -46,6 +45,7 @@ def one_member(session: Session, row: str, gigabytes: float, read_mb_per_s: int 
 def three_members(session: Session, row: str, gigabytes: float, memory_mb: int = 0) -> None:
     """Measure three members, whose memory may be limited. The duration is the leader's."""
     keys, seconds = keys_of(gigabytes), session.args.seconds
+    seen: Dict[str, transfers.Leadership] = {}  # the first round also counts the elections during the load
 
     def confine(cluster: Cluster) -> None:
         for member in cluster.members:
@@ -62,22 +62,25 @@ def three_members(session: Session, row: str, gigabytes: float, memory_mb: int =
             confine(cluster)
         cluster.start()
         leader = cluster.settled()[0]
+        seen[cluster.name] = cluster.leadership()
         leader.fill("/big/", keys, VALUES)
         leader.load(SMALL_ENTRIES)
         if memory_mb and not cluster.is_moat:  # etcd cannot load this data within the limit
             for member in cluster.members:
-                member.stop()
-                disk.evict(member.dir)
+                member.kill()
+                disk.evict(member.dir)  # or the cached pages would not count towards the limit
             confine(cluster)
             cluster.start()
+            cluster.settled()
+            seen[cluster.name] = cluster.leadership()
 
     def one_round(cluster: Cluster, r: int) -> Figures:
         leader, followers = cluster.settled()
-        before = cluster.leader_changes()
         figures = compact([leader, *followers], keys, seconds, r)
         for follower in followers:  # or its compaction would run during the next round
             wait_for_compaction(follower)
-        return {**figures, **{key: n - before[key] for key, n in cluster.leader_changes().items()}}
+        before, seen[cluster.name] = seen[cluster.name], cluster.leadership()
+        return {**figures, **transfers.since(before, seen[cluster.name])}
 
     clusters = session.clusters()
     with contextlib.ExitStack() as cleanup:

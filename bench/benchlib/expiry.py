@@ -3,6 +3,7 @@ import functools
 import time
 from typing import List
 
+from . import quiet
 from .beside import GETS, PUTS, UNTIL_STOPPED
 from .load import STALL_S, Failed, Load
 from .server import Server, wait_for
@@ -37,6 +38,7 @@ def expire(session: Session, rows: List[str], server: Server) -> None:
         session.record(row, server.name, {"longest_ms": load.stop()["max"]})
 
     try:
+        quiet.wait()
         server.renew()
         server.load("put -P /others/ -k 1 -n 1")
         attach_keys(server, keys)
@@ -60,4 +62,5 @@ def measure(session: Session) -> None:
     """Measure the readers' and the writers' row."""
     rows = [f"{kind} during the expiry of a lease with {session.args.lease_keys / 1e3:g}k keys"
             for kind in ("gets", "puts")]
-    session.prepare(rows, session.servers(), functools.partial(expire, session, rows))
+    for _, server in session.turns(session.servers(), session.args.rounds):
+        session.prepare(rows, [server], functools.partial(expire, session, rows))

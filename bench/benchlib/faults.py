@@ -1,9 +1,11 @@
 """The rows of bench/degraded. Each gets a running cluster (tests/integration/lib/degraded.py)."""
 import contextlib
+import http.client
 import itertools
 import os
 import random
 import statistics
+import ssl
 import sys
 import threading
 import time
@@ -16,6 +18,7 @@ from .family import family
 from .kube_api import ApiServer, Request
 from .load import ROOT, Failed, Figures
 from .server import cpu_seconds, wait_for
+from .transfers import Leadership
 from .trickle import TIMEOUT_S, percentile, timed
 
 sys.path.insert(0, str(ROOT / "tests/integration/lib"))
@@ -25,6 +28,22 @@ full_disk: Any = __import__("full_disk")
 harness: Any = __import__("harness")
 
 WAIT_S_MAX = 60  # for a member to catch up, or for a lease to expire
+OBSERVED_S = 10
+
+
+def leadership(cluster: Any) -> Leadership:
+    """Return what tells how often the leader has changed."""
+    tls = ssl.create_default_context(cafile=cluster.scratch.sub("ca.pem"))
+    tls.load_cert_chain(cluster.scratch.sub("member.pem"), cluster.scratch.sub("member.key"))
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # the tests' certificates have few extensions
+    pages = {}
+    for member in cluster.alive():
+        # The transfers of a member that does not answer count as elections.
+        with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(
+                http.client.HTTPSConnection(member.address, timeout=TIMEOUT_S, context=tls)) as link:
+            link.request("GET", "/metrics")
+            pages[member.process.pid] = link.getresponse().read().decode()
+    return Leadership(cluster.term(), pages)
 
 
 def succeeds(client: Any, method: str, timeout: float = TIMEOUT_S, **fields: object) -> bool:
@@ -45,7 +64,7 @@ def get(client: Any) -> Callable[[], bool]:
     return partial(succeeds, client, "Range")
 
 
-def observe(cluster: Any, members: List[Any], after_s: float, seconds: float = 20,
+def observe(cluster: Any, members: List[Any], after_s: float, seconds: float = OBSERVED_S,
             size: int = 256) -> Figures:
     """Load all members. Return the figures of the worst of `members`, without the first seconds."""
     samples = trickle.send(
@@ -283,14 +302,14 @@ def api_servers(cluster: Any) -> Figures:
         load = [(m, partial(answered, servers[m], request)) for m in servers for request in requests]
         trickle.send(load, 3)
         slow.disk.delay(300)
-        samples = [s for s in trickle.send(load, 30) if s.member is slow]
+        samples = [s for s in trickle.send(load, OBSERVED_S) if s.member is slow]
     return {"p50_ms": percentile(samples, 50), "p99_ms": percentile(samples, 99),
             "failures": sum(not s.succeeded for s in samples)}
 
 
 def idle(cluster: Any) -> Figures:
     """Return the CPU time of all members and their sshd without requests."""
-    seconds = 20
+    seconds = OBSERVED_S
     pids = [*(member.process.pid for member in cluster.members), *family(*cluster.sshds)]
     before = sum(map(cpu_seconds, pids))
     time.sleep(seconds)

@@ -2,17 +2,18 @@
 import functools
 import shutil
 import time
-from typing import Callable, Dict
+from typing import Callable, Dict, List
 
 from . import disk, quiet, scrub
 from .beside import LEAD_S, PUTS, UNTIL_STOPPED
 from .load import Failed, Figures, say
-from .server import Server
+from .server import MOATS, Server
 from .session import Session
 
 QUOTA = 1 << 36
 VALUES = f"-v {disk.VALUE_BYTES}"
 WARM_KEYS = 1000
+ETCD_LOG_BYTES = 6e9  # etcd keeps up to 15,000 transactions of the load in its WAL
 HOT = "range -P /hot/ -k 1 -B 256 -r 1000 -m 1000"
 
 
@@ -21,25 +22,26 @@ def keys_of(gigabytes: float) -> int:
     return max(WARM_KEYS, round(gigabytes * 1e9 / disk.VALUE_BYTES))
 
 
+def needed_bytes(keys: int) -> float:
+    """Return the disk space for so many keys, with the log."""
+    return keys * disk.VALUE_BYTES * 1.25 + 1e9
+
+
 def require_room(directory: str, keys: int) -> None:
     """Fail before the disk is full."""
-    needed, free = keys * disk.VALUE_BYTES * 1.25 + 1e9, shutil.disk_usage(directory).free
+    needed, free = needed_bytes(keys), shutil.disk_usage(directory).free
     if needed > free:
         raise Failed(f"{directory} has {free / 1e9:.0f} GB free, but {needed / 1e9:.0f} GB are "
                      "needed; choose a smaller size")
 
 
 def grow(server: Server, keys: int) -> None:
-    """Add keys until the server has this many."""
-    if not server.started:
-        server.quota = QUOTA
-        server.renew()
-    present = server.count("/big/")
-    if present < keys:
-        say(f"{server.name}: writing {keys - present:,} keys")
-        require_room(server.home, keys - present)
-        transactions = -(-(keys - present) // 100)
-        server.fill("/big/", keys, f"{VALUES} -s {present} -n {transactions}")
+    """Start a new server with this many keys."""
+    server.quota = QUOTA
+    server.renew()
+    say(f"{server.name}: writing {keys:,} keys")
+    require_room(server.home, keys)
+    server.fill("/big/", keys, VALUES)
 
 
 def cold_start(keys: int, clean: bool, server: Server, _: int) -> Figures:
@@ -58,6 +60,8 @@ def cold_start(keys: int, clean: bool, server: Server, _: int) -> Figures:
     figures = {**server.start(), **figures}
     if server.count("/big/") != keys:
         raise Failed("keys are missing after the start")
+    if server.name in MOATS:  # or the scrub would read the disk during the next program's turn
+        scrub.restart(server, "--scrub-interval=0")
     return figures
 
 
@@ -79,8 +83,8 @@ def hot_key(keys: int, cold: bool, seconds: float, server: Server, r: int) -> Fi
     return {"p99_ms": hot["p99"] / 1e3, "longest_ms": hot["max"]}
 
 
-def measure_member(session: Session, server: Server) -> None:
-    """Measure one program's rows. The disk holds the data of only one program at a time."""
+def measure_together(session: Session, servers: List[Server]) -> None:
+    """Measure the rows of servers whose data is on the disk at the same time."""
     args = session.args
     keys, size = keys_of(args.gigabytes), f"{args.gigabytes:g} GB"
     starts = {f"cold start after kill -9 with {size}": False,
@@ -91,18 +95,29 @@ def measure_member(session: Session, server: Server) -> None:
         f"puts during a scrub of {size}": functools.partial(scrub.latency, PUTS, args.seconds),
         f"a hot key during a scrub of {size}": functools.partial(scrub.latency, HOT, args.seconds),
         f"warm keys during a scrub of {size}": functools.partial(scrub.cache, keys, args.seconds),
-    } if server.name == "moat" else {}
-    session.prepare([*starts, *gets, *scrubs], [server], lambda s: grow(s, keys))
+    }
+    for _, server in session.turns(servers, 1):
+        rows = [*starts, *gets, *(scrubs if server.name == "moat" else [])]
+        session.prepare(rows, [server], lambda s: grow(s, keys))
     for row, clean in starts.items():
-        session.measure(row, [server], functools.partial(cold_start, keys, clean), args.starts)
+        session.measure(row, servers, functools.partial(cold_start, keys, clean))
     for row, action in scrubs.items():
-        session.measure(row, [server], action)
+        session.measure(row, [server for server in servers if server.name == "moat"], action)
     for row, cold in gets.items():
-        session.measure(row, [server], functools.partial(hot_key, keys, cold, args.seconds))
-    server.erase()
+        session.measure(row, servers, functools.partial(hot_key, keys, cold, args.seconds))
+    for server in servers:
+        server.erase()
 
 
 def measure(session: Session) -> None:
-    """Measure all rows."""
-    for _, server in session.turns(session.servers(), 1):
-        measure_member(session, server)
+    """Measure all rows. The programs alternate if the disk can hold the data of all."""
+    servers, size = session.servers(), needed_bytes(keys_of(session.args.gigabytes))
+    needed = sum(size + min(size, ETCD_LOG_BYTES) * (server.name not in MOATS) for server in servers)
+    if needed <= shutil.disk_usage(session.home).free or len(servers) == 1:
+        measure_together(session, servers)
+        return
+    session.table.data.setdefault("remarks", []).append(
+        f"The disk could not hold {session.args.gigabytes:g} GB for each program, so in the rows of that size "
+        "one program's rounds ran before the next one's.")
+    for _, server in session.turns(servers, 1):
+        measure_together(session, [server])

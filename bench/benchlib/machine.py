@@ -6,7 +6,7 @@ import platform
 import re
 import subprocess
 from pathlib import Path
-from typing import Dict, Iterator
+from typing import Dict, Iterator, List
 
 from .load import MOAT, PEERS, ROOT
 
@@ -59,6 +59,15 @@ def build_type() -> str:
         return "unknown"
     options = {o["name"]: o["value"] for o in json.loads(path.read_text("utf-8"))}
     return str(options["buildtype"]) + " with link-time optimization" * bool(options.get("b_lto"))
+
+
+def compilation(program: str) -> List[str]:
+    """Return the compilers and the optimization flags that a program's debugging information names."""
+    text = subprocess.run(["readelf", "--string-dump=.debug_str", program], capture_output=True, text=True,
+                          errors="replace", check=False).stdout
+    producers = re.findall(r"(?:GNU (?:C\w+|GIMPLE)|clang version) (\d\S*)(.*)", text)
+    return sorted({" ".join([version, *re.findall(r"(?<!\S)-(?:O|flto|fsanitize|march)\S*", flags)])
+                   for version, flags in producers if "-fbuilding-libgcc" not in flags})
 
 
 def describe() -> Dict[str, str]:

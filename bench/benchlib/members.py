@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import time
 
-from . import disk
+from . import disk, quiet
 from .beside import PUTS, beside
 from .cluster import SIZE, Cluster, Member
 from .load import Failed, Figures, cost, disturbance
@@ -105,7 +105,6 @@ def start_and_catch_up(member: Member, leader: Member) -> None:
 def join(session: Session, home: str, cluster: Cluster) -> Figures:
     """Add a learner with its data in `home`, and remove it when it has caught up."""
     os.sync()
-    time.sleep(session.args.rest)
     leader, _ = cluster.settled()
     learner = Member(cluster, SIZE, home)
     learner.state = "existing"
@@ -127,7 +126,10 @@ def join(session: Session, home: str, cluster: Cluster) -> Figures:
 
 
 def measure_new_member(session: Session, cluster: Cluster) -> None:
-    """Measure the transfer of the data to a new member."""
+    """Measure one round of the transfer of the data to a new member.
+
+    Each round has a new cluster, because the puts of a round could change whether the log is complete.
+    """
     size = session.args.keys * disk.VALUE_BYTES
     row = f"puts while a new member receives {size / 1e6:g} MB"
     apart = f"{row} on another disk"
@@ -136,8 +138,10 @@ def measure_new_member(session: Session, cluster: Cluster) -> None:
         cluster.renew()
         began = time.monotonic()
         cluster.settled()[0].fill("/m/", session.args.keys, f"-v {disk.VALUE_BYTES}")
-        # etcd refuses a new member until all members have been connected for 5 s.
-        time.sleep(max(0, began + 6 - time.monotonic()))
+        os.sync()
+        quiet.wait(thorough=True)  # the members remove the load's log files late
+        if not cluster.is_moat:  # etcd refuses a new member until all members have been connected for 5 s
+            time.sleep(max(0, began + 6 - time.monotonic()))
 
     def join_apart(*_: object) -> Figures:
         with tempfile.TemporaryDirectory(dir=session.args.other_disk) as home:
@@ -146,10 +150,10 @@ def measure_new_member(session: Session, cluster: Cluster) -> None:
     def join_and_copy(*_: object) -> Figures:
         figures = join(session, cluster.home, cluster)
         os.sync()
-        time.sleep(session.args.rest)
         with tempfile.TemporaryFile(dir=cluster.home, buffering=0) as file:
             floor = beside(cluster.settled()[0], PUTS, session.args.seconds,
                            lambda: disk.write_synced(file.fileno(), size))
+            quiet.WATCH.before_freeing()
         return {**figures, "copying_ms": floor["during_ms"],
                 "disk_ms": disk.write_ms(cluster.home, size)}
 
@@ -183,7 +187,6 @@ def measure_repair(session: Session, cluster: Cluster) -> None:
         db = disk.database(follower.dir)
         os.truncate(db, db.stat().st_size // 2)
         os.sync()
-        time.sleep(args.rest)
         figures = beside(leader, PUTS, args.seconds, lambda: start_and_catch_up(follower, leader))
         db.with_name("db.damaged").unlink()  # or the member would refuse the next round's repair
         return {**figures, "join_ms": join_ms, "ratio": figures["took_ms"] / join_ms}
@@ -215,15 +218,15 @@ def measure(session: Session) -> None:
     for row, how in FAULTS.items():
         session.measure(row, clusters, functools.partial(faulty_follower, how, seconds))
     # LD_PRELOAD has no effect on etcd, because Go does not call the C library.
-    moats = [cluster for cluster in clusters if cluster.name in ("moat", "other")]
+    moats = [cluster for cluster in clusters if cluster.is_moat]
     session.measure(SLOW_DISK, moats, functools.partial(slow_disk, seconds))
     session.prepare(list(RENEWALS), clusters, grant_leases)
     for row, options in RENEWALS.items():
         session.measure(row, clusters, functools.partial(load, row, options, seconds))
     for cluster in clusters:
         cluster.erase()
-    for _, cluster in session.turns(clusters, 1):
+    for _, cluster in session.turns(clusters, session.args.rounds):
         measure_new_member(session, cluster)
     measure_repair(session, moats[0])
     session.measure(f"memory of a member with {keys / 1e6:g}M keys", clusters,
-                    functools.partial(memory, keys), 1)
+                    functools.partial(memory, keys))

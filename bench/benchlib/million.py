@@ -6,6 +6,7 @@ import tempfile
 import time
 from typing import List
 
+from . import quiet
 from .beside import GETS, PUTS, beside
 from .load import PEERS, Failed, Figures, cost
 from .server import Server, encode, wait_for
@@ -39,15 +40,15 @@ def snapshot(server: Server, seconds: float) -> Figures:
                 raise Failed(f"etcdctl snapshot save: {done.stderr[-200:].strip()}")
 
         figures = beside(server, PUTS, seconds, save)
+        quiet.WATCH.before_freeing()
         return {**figures, "size_mb": os.path.getsize(f"{place}/db") / (1 << 20)}
 
 
 class Million:
-    """The rows share one set of keys, so their order matters."""
+    """The rows share one set of keys, so their order matters, and each round loads the keys again."""
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self.servers = session.servers()
         self.keys: int = session.args.million
         self.all = f"-P /m/ -k {self.keys}"
         size = f"{self.keys / 1e6:g}M"
@@ -63,13 +64,14 @@ class Million:
             "list": f"memory added by a Range of {size} keys",
             "stream": f"memory added by a RangeStream of {size} keys",
             "snapshot": f"puts during a snapshot of {size} keys",
-            "compact": f"puts during a compaction of {size} revisions",
+            "compact": f"puts during a compaction of {session.args.revisions / 1e6:g}M revisions",
             "delete": f"gets during a delete of {size} keys",
         }
 
     def load(self, server: Server) -> None:
         """Write the keys with single puts."""
         server.renew()
+        quiet.wait()
         line = server.load(f"put -q {self.all} -n {self.keys} -c 10 -m 100")
         self.session.record(self.rows["load"], server.name, cost(line))
         time.sleep(2)
@@ -78,6 +80,7 @@ class Million:
     def restart(self, server: Server) -> None:
         """Restart with a warm page cache."""
         server.stop()
+        quiet.wait()
         self.session.record(self.rows["start"], server.name, server.start())
         time.sleep(1)
         self.session.record(self.rows["restarted"], server.name, server.memory())
@@ -88,8 +91,8 @@ class Million:
         return server.memory()
 
     def compact(self, server: Server, _: int) -> Figures:
-        """Compact as many old revisions as there are keys."""
-        server.load(f"fill -q -P /c/ -n {-(-self.keys // 100)} -m 8")
+        """Compact the old revisions of 10,000 other keys."""
+        server.load(f"fill -q -P /c/ -n {-(-self.session.args.revisions // 100)} -m 8")
         return beside(server, PUTS, self.session.args.seconds, lambda: server.begin_compaction().wait())
 
     def delete(self, server: Server, _: int) -> Figures:
@@ -103,30 +106,28 @@ class Million:
         figures = beside(server, GETS, self.session.args.seconds, delete_all)
         return {**figures, "took_ms": figures["took_ms"] - 1000}
 
-    def measure(self) -> None:
-        """Measure all rows."""
-        session, servers, rows = self.session, self.servers, self.rows
+    def one_round(self, server: Server) -> None:
+        """Measure each row once."""
+        session, servers, rows = self.session, [server], self.rows
         names: List[str] = list(rows.values())
         session.prepare(names, servers, self.load)
-        timed = session.wanted(rows["start"], rows["restarted"])
-        for _ in range(session.args.rounds if timed else 1):
-            session.prepare(names[2:], servers, self.restart)
-        measure_load(session, servers, rows["limit"], f"list {self.all} -l 10 -B 2560")
-        measure_load(session, servers, rows["count"], f"count {self.all}")
-        measure_load(session, servers, rows["get"], f"range {self.all} -B 256 -c 10 -m 10")
+        session.prepare(names[2:], servers, self.restart)
+        measure_load(session, servers, rows["limit"], f"list {self.all} -l 10 -B 2560", 1)
+        measure_load(session, servers, rows["count"], f"count {self.all}", 1)
+        measure_load(session, servers, rows["get"], f"range {self.all} -B 256 -c 10 -m 10", 1)
         session.measure(rows["read"], servers, self.read, 1)
         whole = f"{self.all} -n 1 -B {self.keys * 256}"
         session.measure(rows["list"], servers, lambda s, _: growth(s, f"list {whole}"), 1)
-        streaming = [s for s in servers if s.name != "3.4"]  # etcd 3.4 has no RangeStream
-        session.measure(rows["stream"], streaming, lambda s, _: growth(s, f"stream {whole}"), 1)
+        if server.name != "3.4":  # etcd 3.4 has no RangeStream
+            session.measure(rows["stream"], servers, lambda s, _: growth(s, f"stream {whole}"), 1)
         session.measure(rows["snapshot"], servers, lambda s, _: snapshot(s, session.args.seconds), 1)
-        # etcd stays busy long after these, so each server is removed before the next one's turn.
-        for _, server in session.turns(servers, 1):
-            session.measure(rows["compact"], [server], self.compact, 1)
-            session.measure(rows["delete"], [server], self.delete, 1)
-            server.erase()
+        session.measure(rows["compact"], servers, self.compact, 1)
+        session.measure(rows["delete"], servers, self.delete, 1)
+        server.erase()  # etcd would stay busy during the next server's turn
 
 
 def measure(session: Session) -> None:
     """Measure all rows."""
-    Million(session).measure()
+    million = Million(session)
+    for _, server in session.turns(session.servers(), session.args.rounds):
+        million.one_round(server)

@@ -33,37 +33,40 @@ CHROMIUM = Need(CLIENTS / "debian", "tools/clients")
 KUBELET = Need(ROOT / "build/kubernetes/recipe", "make test-kubernetes")
 PERF = Need(Path("/usr/bin/perf"), "apt-get install linux-perf")
 
-# Some rounds are shorter or fewer than the scripts' defaults, to limit the length of the whole run.
-# For the same reason, "large" omits etcd 3.4, which is slower than etcd 3.7 at loading and starting.
+# Some rounds are shorter or smaller than the scripts' defaults, to limit the length of the whole run.
+# "degraded-ssh" has one round, because it has no other program and no target to be compared with.
+# "large" omits etcd 3.4, which is slower than etcd 3.7 at loading and starting.
 PARTS: Dict[str, Part] = {
-    "run": Part("bench/run --seconds 1 --skip 'reading each'", (ETCD_34, ETCD_37)),
-    "cluster": Part("bench/cluster --seconds 1 --kills 10 --keys 125000 --rest 3 --skip 'memory,another disk'",
+    "run": Part("bench/run --seconds 0.5 --revisions 200000 --lease-keys 250000 --skip 'reading each'",
+                (ETCD_34, ETCD_37)),
+    "cluster": Part("bench/cluster --seconds 1 --kills 10 --keys 62500 --skip 'memory,another disk'",
                     (ETCD_34, ETCD_37)),
     "calm": Part("build/tests/sim/moat-cluster --calm", target="tests/sim/moat-cluster", table=False),
-    "large": Part("bench/large --no-34 --seconds 2", (ETCD_37,)),
+    "large": Part("bench/large --no-34 --seconds 1 --gigabytes 5 --three 0.25 --slow 0.25 --memory 256",
+                  (ETCD_37,)),
     "costs": Part("bench/costs", (ETCD_37,)),
-    "degraded": Part("bench/degraded --rounds 1", (ETCD_37, API_SERVER)),
-    "degraded-ssh": Part("bench/degraded --ssh --rounds 1 --skip disk,sync", (SSHD,)),
-    "switch": Part("bench/switch --rounds 2", (ETCD_34, ETCD_37)),
+    "degraded": Part("bench/degraded --jobs 12", (ETCD_37, API_SERVER)),
+    "degraded-ssh": Part("bench/degraded --ssh --jobs 12 --rounds 1 --skip disk,sync", (SSHD,)),
+    "switch": Part("bench/switch --seconds 2", (ETCD_34, ETCD_37)),
     "kubernetes": Part("bench/kubernetes", (ETCD_37, KUBELET), "src/cmd/moat-static"),
-    "apiserver": Part("bench/apiserver", (ETCD_37, API_SERVER)),
+    "apiserver": Part("bench/apiserver --seconds 30", (ETCD_37, API_SERVER)),
     "v2": Part("bench/v2", (ETCD_34,)),
     "proxies": Part("bench/proxies", (ETCD_34, ETCD_37, HAPROXY)),
-    "grpc-proxy": Part("bench/grpc-proxy", (ETCD_37,)),
+    "grpc-proxy": Part("bench/grpc-proxy --seconds 0.5", (ETCD_37,)),
     "certificates": Part("bench/certificates", (CFSSL,)),
     "sides": Part("bench/sides", (PERF,), table=False),
     "ssh": Part("bench/ssh", (SSHD,), "sshload"),
     "fleet": Part("bench/fleet", (SSHD,)),
     "tenants": Part("bench/tenants --largest", (SSHD,), "sshload"),
     "members-over-ssh": Part("bench/members-over-ssh", (SSHD,), table=False),
-    "outbound": Part("bench/outbound", (SSHD,)),
+    "outbound": Part("bench/outbound --seconds 0.5", (SSHD,)),
     "setup": Part("bench/setup --rounds 4", (SSHD, ETCD_34)),
     "rotation": Part("bench/rotation"),
     "web": Part("bench/web --rounds 5", (CHROMIUM,), table=False),
     "access": Part("bench/access"),
     "put-cost": Part("bench/put-cost --rounds 12 --seconds 1", table=False),
-    "limits": Part("bench/limits --seconds 5", (ETCD_37,)),
-    "backup": Part("bench/backup --kills 10 --rounds 8 --seconds 3", (MINIO,), table=False),
+    "limits": Part("bench/limits --seconds 2", (ETCD_37,)),
+    "backup": Part("bench/backup --kills 10 --rounds 8 --seconds 2", (MINIO,), table=False),
     "static": Part("bench/static --rounds 12", (Need(RELEASE, "make dist"),), table=False),
 }
 

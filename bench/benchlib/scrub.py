@@ -3,11 +3,10 @@ import contextlib
 import mmap
 import re
 import time
-import urllib.request
 from pathlib import Path
 from typing import Iterator
 
-from . import disk
+from . import disk, quiet
 from .load import Failed, Figures
 from .server import Server
 
@@ -18,6 +17,7 @@ def restart(server: Server, *flags: str) -> None:
     """Restart the server with more flags, for this start only."""
     command = server.command
     server.stop()
+    quiet.wait()
     server.command = [*command, *flags]
     try:
         server.start()
@@ -38,9 +38,8 @@ def scrubbing(server: Server) -> Iterator[None]:
     """Run a block during a scrub."""
     restart(server)
     yield
-    with urllib.request.urlopen(f"http://127.0.0.1:{server.port}/metrics") as page:
-        if b"\nmoat_scrub_last_completion_timestamp_seconds 0\n" not in page.read():
-            raise Failed("the scrub ended too early; choose more data or fewer seconds")
+    if "\nmoat_scrub_last_completion_timestamp_seconds 0\n" not in server.metrics():
+        raise Failed("the scrub ended too early; choose more data or fewer seconds")
     restart(server, "--scrub-interval=0")
 
 
@@ -50,8 +49,8 @@ def latency(load: str, seconds: float, server: Server, _: int) -> Figures:
         before_mb = read_mb(server)
         during = server.load(f"{load} -t {seconds}")["p99"] / 1e3
         scrubbed_mb = read_mb(server) - before_mb
-    quiet = server.load(f"{load} -t {seconds}")["p99"] / 1e3
-    return {"quiet_ms": quiet, "during_ms": during, "ratio": during / quiet, "read_mb": scrubbed_mb}
+    without = server.load(f"{load} -t {seconds}")["p99"] / 1e3
+    return {"quiet_ms": without, "during_ms": during, "ratio": during / without, "read_mb": scrubbed_mb}
 
 
 def cache(keys: int, seconds: float, server: Server, r: int) -> Figures:

@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 import time
+import urllib.request
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional
 
@@ -18,6 +19,7 @@ from . import quiet
 from .load import KVLOAD, PATIENCE_S, STALL_S, Failed, Figures, Load, require_running
 
 QUOTA = 8 << 30
+MOATS = ("moat", "other")  # the columns of moat's builds
 # Below the kernel's range for outgoing connections, which could take a stopped server's port.
 PORTS = itertools.count(10000 + os.getpid() % 100 * 100)
 
@@ -114,6 +116,7 @@ class Server:
     def stop(self) -> None:
         """Stop the server cleanly."""
         process = self.process
+        quiet.WATCH.before_freeing()
         process.terminate()
         try:
             process.wait(PATIENCE_S)
@@ -126,6 +129,7 @@ class Server:
 
     def kill(self) -> None:
         """Send SIGKILL, if the server runs, and wait for its exit."""
+        quiet.WATCH.before_freeing()
         if self.started:
             self.started.kill()
             self.started.wait()
@@ -133,7 +137,6 @@ class Server:
 
     def erase(self) -> None:
         """Kill the server, and remove its data."""
-        quiet.WATCH.before_freeing()
         self.kill()
         shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -173,6 +176,12 @@ class Server:
     def status(self) -> Any:
         """Return the response to the Status RPC."""
         return self.call("/v3/maintenance/status", {})
+
+    def metrics(self) -> str:
+        """Return the page /metrics."""
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"http://127.0.0.1:{self.port}/metrics", timeout=STALL_S) as page:
+            return str(page.read().decode())
 
     def has(self, key: str) -> bool:
         """Return whether a key exists."""

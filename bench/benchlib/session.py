@@ -133,11 +133,14 @@ class Session:
             self.table.add(row, name, figures)
 
     def measure(self, row: str, subjects: Sequence[Subject],
-                action: Callable[[Subject, int], Figures], rounds: int = 0) -> None:
-        """Measure a row. The action gets the subject and the number of the round."""
+                action: Callable[[Subject, int], Figures], rounds: int = 0, thorough: bool = False) -> None:
+        """Measure a row. The action gets the subject and the number of the round.
+
+        Each round waits for a quiet disk; quiet.wait explains `thorough`.
+        """
 
         def one_round(subject: Subject, r: int) -> None:
-            quiet.wait()
+            quiet.wait(thorough)
             self.record(row, subject.name, action(subject, r))
 
         if self.wanted(row):
@@ -162,8 +165,8 @@ def main(args: argparse.Namespace, *parts: Callable[[Session], None]) -> int:
         except KeyboardInterrupt:
             say("interrupted; the table is incomplete")
     length = f" of {args.seconds:g} s" if "seconds" in args else ""
-    print(f"Medians of {args.rounds} rounds{length}; {os.cpu_count()} cores; "
-          f"load average {load_before:.1f} before the run.\n\n{table.render()}")
+    print(f"Medians of {args.rounds} rounds{length}, with their spread in parentheses; "
+          f"{os.cpu_count()} cores; load average {load_before:.1f} before the run.\n\n{table.render()}")
     if args.json:
         args.json.write_text(json.dumps(table.data), "utf-8")
     if not table.data["rows"] and not table.data["left_out"]:

@@ -56,7 +56,7 @@ class Echo:
     name = FLOOR
 
 
-def measure_load(session: Session, servers: List[Server], row: str, options: str) -> None:
+def measure_load(session: Session, servers: List[Server], row: str, options: str, rounds: int = 0) -> None:
     """Measure a load, with the echo server in the same rounds if the row has a floor."""
     seconds = session.args.seconds
 
@@ -68,7 +68,7 @@ def measure_load(session: Session, servers: List[Server], row: str, options: str
         return cost(server.load(f"{options} -t {seconds} -s {(r + 1) << 32}"))
 
     subjects: List[Union[Server, Echo]] = [*servers, *[Echo()] * (row in FLOORS)]
-    session.measure(row, subjects, one_round)
+    session.measure(row, subjects, one_round, rounds)
 
 
 def start_idle(server: Server) -> Figures:
@@ -122,7 +122,7 @@ def measure(session: Session) -> None:
     servers = session.servers()
     session.measure("start without data", servers, lambda s, _: s.renew())
     session.measure("memory when idle", servers, lambda s, _: start_idle(s))
-    session.measure("memory of 10,000 idle watchers on 10 streams", servers, idle_watchers, 1)
+    session.measure("memory of 10,000 idle watchers on 10 streams", servers, idle_watchers)
     session.prepare([*LOADS, *WATCH_LOADS, GATEWAY, GRANT, LEASE_PUT, RENEWAL], servers, load_keys)
     for row, options in {**LOADS, **WATCH_LOADS}.items():
         measure_load(session, servers, row, options)

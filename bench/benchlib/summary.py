@@ -90,7 +90,7 @@ def find(tables: Dict[str, Table], facts: Dict[str, str], line: Line) -> Optiona
     bars = []
     for name, cell in zip([*columns(facts), "floor"], cells):
         value = table.value(*cell)
-        bars.append(Bar(name, value, table.text(*cell) + f" {UNITS.get(line.key, 'ms')}" * (value is not None)))
+        bars.append(Bar(name, value, table.text(*cell, UNITS.get(line.key, "ms"))))
     return Figure(line, cells, Panel(line.title.format(*found.groups()), bars))
 
 
@@ -102,7 +102,7 @@ def panels(figures: List[Figure], place: str) -> List[Panel]:
 def ratio(bars: List[Bar]) -> str:
     """Return the better etcd's figure divided by moat's, unless the figure is a percentage."""
     ours, *theirs = bars[:len(SERVERS)]
-    if ours.text.endswith("%") or any(entry.text == FAILED for entry in (ours, *theirs)):
+    if "%" in ours.text or any(entry.text == FAILED for entry in (ours, *theirs)):
         return "–"
     values = [entry.value for entry in theirs if entry.value]
     return f"{min(values) / ours.value:.1f}" if values and ours.value else "–"

@@ -5,11 +5,14 @@ import statistics
 from pathlib import Path
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
+from . import quiet
 from .load import Figures
 
 FAILED = "FAILED"
 FLOOR = "echo"  # the column of bench/echo.c
 TARGET = "target"  # the column of the highest figures that moat aims at
+ROUNDS_MIN = 3  # with fewer, the spread says too little about the noise
+UNQUIET = "†"
 Cell = Tuple[str, str, str]  # row, server and key
 # Lower is better for every figure that is not in HIGHER or NEUTRAL.
 LABELS = {
@@ -19,7 +22,7 @@ LABELS = {
     "before_ms": "p99 ms before", "during_ms": "p99 ms during", "longest_ms": "longest wait ms",
     "copying_ms": "p99 ms during a plain write",
     "took_ms": "duration ms", "unfinished_ms": "still running after ms",
-    "disk_ms": "ms for the disk alone", "elections": "elections",
+    "disk_ms": "ms for the disk alone", "elections": "elections", "transfers": "leadership transfers",
     "written_kb": "kB written/operation", "directory_mb": "directory MB",
     "quiet_ms": "p99 ms without", "ratio": "ratio", "join_ms": "ms for a new member",
     "read_mb": "MB read", "lost_mb": "MB that left the page cache", "added_mb": "MB that entered it",
@@ -52,12 +55,13 @@ LABELS = {
 }
 HIGHER = ("rate", "prompt", "gb_per_cpu_s", "mb_per_s", "trips")
 # These figures describe the load or the disk, so neither direction is better. The memory of idle tunnels
-# is among them because the servers get different numbers of tunnels.
+# is among them because the servers get different numbers of tunnels. A leadership transfer is a remedy,
+# whose effect shows in the row's other figures.
 NEUTRAL = ("writes", "payload_mb", "compactions", "requests", "sent", "served", "tunnels", "tunnels_mb",
-           "disk_ms")
+           "disk_ms", "transfers")
+FAULTS = ("elections", "failures", "leases_lost", "exits", "alarms", "absent")  # counts of what must not happen
 # One bad round must show in these figures, so a cell is their maximum instead of their median.
-MAXIMA = ("worst_ms", "longest_ms", "elections", "failures", "leases_lost", "pause_ms", "exits", "worst_s",
-          "invite_s", "join_s", "revoke_s")
+MAXIMA = (*FAULTS, "transfers", "worst_ms", "longest_ms", "pause_ms", "worst_s", "invite_s", "join_s", "revoke_s")
 
 
 def number(value: float) -> str:
@@ -85,7 +89,6 @@ class Table:
 
     def __init__(self, data: Optional[Dict[str, Any]] = None) -> None:
         self.data = data or {"servers": [], "rows": {}, "failed": {}, "left_out": {}}
-        self.moved: Dict[Cell, str] = {}  # what render() prints instead of a figure that another table has
 
     def _cell(self, row: str, server: str) -> Any:
         if server not in self.data["servers"]:
@@ -96,6 +99,12 @@ class Table:
         """Record one round."""
         for key, value in figures.items():
             self._cell(row, server).setdefault(key, []).append(value)
+        if quiet.WATCH.gave_up and server != TARGET and not self.unquiet(row, server):
+            self.data.setdefault("unquiet", {}).setdefault(row, []).append(server)
+
+    def unquiet(self, row: str, server: str) -> bool:
+        """Return whether a round of this cell began although the disk still stalled."""
+        return server in self.data.get("unquiet", {}).get(row, [])
 
     def fail(self, row: str, server: str, why: str) -> None:
         """Record a failed round."""
@@ -119,29 +128,46 @@ class Table:
             return None
         return max(values) if key in MAXIMA else statistics.median(values)
 
-    def text(self, row: str, server: str, key: str) -> str:
-        """Return a cell as it is printed."""
+    def spread(self, row: str, server: str, key: str) -> float:
+        """Return the difference between the highest and the lowest round."""
+        values = self.values(row, server, key)
+        return max(values) - min(values) if values else 0
+
+    def text(self, row: str, server: str, key: str, unit: str = "") -> str:
+        """Return a cell's figure as it is printed."""
         value = self.value(row, server, key)
         if value is None:
             return FAILED if self.failed(row, server) else "–"
-        return number(value)
+        return f"{number(value)} {unit}".strip() + UNQUIET * self.unquiet(row, server)
+
+    def full_text(self, row: str, server: str, key: str) -> str:
+        """Return a cell's figure with its spread, or with the number of rounds if they are too few."""
+        text, rounds = self.text(row, server, key), len(self.values(row, server, key))
+        spread = self.spread(row, server, key)
+        if not rounds or (server == TARGET and not spread):
+            return text
+        return f"{text} ({number(spread) if rounds >= ROUNDS_MIN else ('1 round', '2 rounds')[rounds - 1]})"
 
     def keys(self, row: str) -> List[str]:
         """Return the names of a row's figures."""
         return list({key: None for cell in self.data["rows"][row].values() for key in cell})
 
     def notes(self) -> Iterator[str]:
-        """Yield a list item for each failed cell, and for each row that could not be measured."""
+        """Yield a list item for each failed cell, each row that could not be measured, and each remark."""
         for row, servers in self.data["failed"].items():
             for server, why in servers.items():
                 yield f"- {FAILED}: {row}, {server}: {why}"
         for row, why in self.data["left_out"].items():
             yield f"- Not measured: {row}: {why}"
+        if self.data.get("unquiet"):
+            yield f"- {UNQUIET} The disk did not become quiet before a round of this figure."
+        for remark in self.data.get("remarks", []):
+            yield f"- {remark}"
 
     def misses_target(self) -> bool:
         """Return whether one of moat's figures is above its target."""
-        return any((self.value(row, "moat", key) or 0) > targets[0] for row, cells in self.data["rows"].items()
-                   for key, targets in cells.get(TARGET, {}).items())
+        return any((self.value(row, "moat", key) or 0) > (self.value(row, TARGET, key) or 0)
+                   for row, cells in self.data["rows"].items() for key in cells.get(TARGET, {}))
 
     def finish(self, path: Optional[Path]) -> int:
         """Print the table, and save it. Return the exit status: 1 after a failure or a missed target."""
@@ -151,18 +177,15 @@ class Table:
             path.write_text(json.dumps(self.data), "utf-8")
         return int(bool(self.data["failed"]) or self.misses_target())
 
-    def _shown(self, row: str, server: str, key: str) -> str:
-        return self.moved.get((row, server, key)) or self.text(row, server, key)
-
     def _wide(self) -> str:
         keys = list({key: None for row in self.data["rows"] for key in self.keys(row)}) or ["ms"]
-        lines = [[row, *(self._shown(row, "moat", key) for key in keys)] for row in self.data["rows"]]
+        lines = [[row, *(self.full_text(row, "moat", key) for key in keys)] for row in self.data["rows"]]
         return markdown(["load", *(LABELS[key] for key in keys)], lines)
 
     def _loads(self, rows: List[str], keys: List[str], servers: List[str]) -> str:
         columns = [(key, server) for key in keys for server in servers]
         head = [f"{LABELS[key]}: {s}" if s == servers[0] else s for key, s in columns]
-        lines = [[row, *(self._shown(row, s, key) for key, s in columns)] for row in rows]
+        lines = [[row, *(self.full_text(row, s, key) for key, s in columns)] for row in rows]
         return markdown(["load", *head], lines)
 
     def render(self) -> str:
@@ -176,7 +199,7 @@ class Table:
         if loads:
             parts.append(self._loads(loads, ["rate", "cpu_us"], everyone))
             parts.append(self._loads(loads, ["p50_ms", "p99_ms"], servers))
-        lines = [[row * (i == 0), LABELS.get(key, ""), *(self._shown(row, s, key) for s in servers)]
+        lines = [[row * (i == 0), LABELS.get(key, ""), *(self.full_text(row, s, key) for s in servers)]
                  for row in self.data["rows"] if row not in loads
                  for i, key in enumerate(self.keys(row) or [""])]
         if lines:

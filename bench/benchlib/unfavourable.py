@@ -1,10 +1,12 @@
 """Find the figures in which moat is worse than the program beside it, or misses its target.
 
-Figures are compared as they are printed, and no margin is allowed for noise.
+A figure is unfavourable if it is worse than the other one by more than the margin. Figures and
+margins are compared as they are printed, so that a reader can repeat the comparison.
 """
+from decimal import Decimal
 from typing import Iterator, List, NamedTuple, Optional
 
-from .table import HIGHER, NEUTRAL, TARGET, Cell, Table, number
+from .table import FAULTS, HIGHER, NEUTRAL, ROUNDS_MIN, TARGET, Cell, Table, number
 
 # Each column that measures moat, and the columns that it competes with.
 RIVALS = {
@@ -24,20 +26,36 @@ class Loss(NamedTuple):
     theirs: Optional[Cell] = None
 
 
-def badness(table: Table, cell: Cell) -> Optional[float]:
-    """Return a figure as it is printed, with the sign that makes lower better."""
+def printed(value: float) -> Decimal:
+    """Return a figure as it is printed."""
+    return Decimal(number(value).replace(",", ""))
+
+
+def badness(table: Table, cell: Cell) -> Optional[Decimal]:
+    """Return a figure with the sign that makes lower better."""
     value = table.value(*cell)
-    if value is None:
-        return None
-    return float(number(value).replace(",", "")) * (-1 if cell[2] in HIGHER else 1)
+    return None if value is None else printed(value) * (-1 if cell[2] in HIGHER else 1)
+
+
+def margin(table: Table, ours: Cell, theirs: Cell) -> Decimal:
+    """Return the larger of the two spreads, with these exceptions.
+
+    One fault in one round is a loss. A target is a promise, so moat's own spread excuses no miss, but
+    a target that is derived from a measurement has a spread. Too few rounds show no spread.
+    """
+    cells = [theirs] if theirs[1] == TARGET else [ours, theirs]
+    if ours[2] in FAULTS or any(len(table.values(*cell)) < ROUNDS_MIN for cell in cells):
+        return Decimal(0)
+    return printed(max(table.spread(*cell) for cell in cells))
 
 
 def worse(table: Table, ours: Cell, others: List[Cell]) -> Iterator[Loss]:
-    """Yield a loss to the best of the other cells, if there is one."""
+    """Yield a loss to the best of the cells that beat ours by more than the margin, if there is one."""
     own = badness(table, ours)
-    known = [(value, cell) for cell in others if (value := badness(table, cell)) is not None]
-    if own is not None and known and min(known)[0] < own:
-        yield Loss(ours, min(known)[1])
+    better = [(value, cell) for cell in others if own is not None and (value := badness(table, cell)) is not None
+              and own - value > margin(table, ours, cell)]
+    if better:
+        yield Loss(ours, min(better)[1])
 
 
 def losses(table: Table) -> Iterator[Loss]:
