@@ -243,9 +243,9 @@ def saturated_links(cluster: Any) -> Figures:
 
 
 def slow_disk(role: int, cluster: Any) -> Figures:
-    """Delay each sync of one member."""
+    """Delay each sync of one member, for long enough that the leadership can move."""
     cluster.roles()[role].disk.delay(300)
-    return observe(cluster, cluster.members, 0)
+    return observe(cluster, cluster.members, 0, 20)
 
 
 def hung_disk(cluster: Any) -> Figures:
