@@ -42,7 +42,7 @@ PARTS: Dict[str, Part] = {
     "cluster": Part("bench/cluster --seconds 1 --kills 10 --keys 62500 --skip 'memory,another disk'",
                     (ETCD_34, ETCD_37)),
     "calm": Part("build/tests/sim/moat-cluster --calm", target="tests/sim/moat-cluster", table=False),
-    "large": Part("bench/large --no-34 --seconds 1 --gigabytes 4 --one 1 --three 0.25 --slow 0.25 --memory 192",
+    "large": Part("bench/large --no-34 --seconds 1 --gigabytes 4 --one 1 --three 0.25 --slow 0.25 --memory 256",
                   (ETCD_37,)),
     "costs": Part("bench/costs", (ETCD_37,)),
     "degraded": Part("bench/degraded", (ETCD_37, API_SERVER)),
