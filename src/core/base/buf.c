@@ -12,8 +12,8 @@
 
 /* glibc's memcpy may use the instruction `rep movsb` for more than COPY_PIECE bytes. On AMD's Zen
  * 3, that instruction is 20 times slower if the destination's offset in its page is 1 to
- * SLOW_DISTANCE bytes above the source's (glibc bug 30994). Buffers whose sizes are powers of two
- * often lie at just such a distance. */
+ * SLOW_DISTANCE bytes above the source's. Buffers whose sizes are powers of two often lie at just
+ * such a distance. Debian 12's glibc lacks the fix (glibc bug 30994, which includes Zen 4). */
 #define COPY_PIECE    2048u
 #define SLOW_DISTANCE 31u
 #define PAGE_BYTES    4096u

@@ -139,15 +139,15 @@ static enum rc plan_and_commit(struct store *s, const struct storage_op *ops, si
     return rc == RC_NO_SPACE && plan.packs ? RC_AGAIN : rc;
 }
 
-/* Start to write the last batch, so that the disk works while the next batch is prepared. Wait for
- * the previous batch first. Otherwise a fast import fills the device's queue, and each WAL sync on
- * the same disk waits for that whole queue. The kernel may report a failed write only once. */
+/* Wait until the previous batch is written, and then start to write this one, so that the disk
+ * works while the next batch is prepared. Without the wait, a fast import fills the device's queue,
+ * and each WAL sync on the same disk waits for that whole queue. Only a failed write is an error;
+ * a sandbox or a file system may refuse the call itself. */
 static enum rc start_writeback(const struct store *s)
 {
     if (sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0)
         return RC_OK;
-    bool is_unsupported = errno == ENOSYS || errno == EOPNOTSUPP || errno == EPERM;
-    return is_unsupported ? RC_OK : RC_IO;
+    return errno == EIO || errno == ENOSPC || errno == EDQUOT ? RC_IO : RC_OK;
 }
 
 static enum rc store_commit(struct storage *base, const struct storage_op *ops, size_t n)

@@ -10,8 +10,8 @@
  * Reads that arrive during a round share the next one. That round starts when all earlier rounds
  * have finished, or when the caller allows it to overlap them (read_index_overlap).
  *
- * On a follower, a round is one request to the leader, which responds with the index that its own
- * round has confirmed. */
+ * On a follower, a round is one request to the leader, which responds with a read index once a
+ * quorum has confirmed its term. The request itself counts as one confirmation (reads.c). */
 #ifndef MOAT_DB_RAFT_READ_INDEX_H
 #define MOAT_DB_RAFT_READ_INDEX_H
 

@@ -25,7 +25,7 @@
 #include "core/env/layer.h"
 #include "net/io/address.h"
 
-#define IO_READ_MAX       (64u << 10)  /* maximum bytes per recv */
+#define IO_READ_MAX       (64u << 10)  /* maximum bytes per ordinary recv */
 #define IO_READS_PER_TURN 2            /* reads per connection in one loop iteration */
 #define IO_BULK_READ_MAX  (256u << 10) /* see io_conn_read_in_bulk */
 #define IO_EMIT_MAX       (256u << 10) /* bytes requested from a protocol layer at a time */

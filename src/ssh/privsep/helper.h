@@ -16,7 +16,7 @@
 
 /* The maximum number of requests sent to a helper and not answered yet, and of responses handled in
  * one loop iteration. Further requests wait in fair queues. Keep the number small: the helper works
- * in arrival order, and no account's time slice covers the responses. */
+ * in arrival order, and handling a response is not charged to an account's time slice. */
 #define HELPER_WINDOW  4u
 #define HELPER_EXIT_MS 5000 /* how long the hub waits for a helper to exit */
 

@@ -8,6 +8,8 @@
 #include "core/base/must.h"
 #include "ssh/proto/inner.h"
 
+#include <string.h>
+
 /* Buffered data is passed to the layer in pieces of at most this size, so that the layer can pause
  * between them. */
 #define FEED_MAX (64u << 10)
@@ -91,12 +93,16 @@ void flow_close(struct ssh_channel *c, enum rc why)
 
 /* ---- Receiving ---- */
 
-/* Count n received bytes, and raise c->openssh_limit if the window limits the peer's rate.
- *
- * OpenSSH reads as much input as the window allows, even if TCP cannot send it yet. Before 10.7, it
- * copies the whole buffer each time it adds 32 KiB, so a window far above what TCP carries in one
- * round trip costs seconds of CPU time. The window may therefore double only after the peer has
- * sent a whole window in about one round trip. */
+/* OpenSSH reads as much input as the window allows, even if TCP cannot send it yet. Before 10.7, it
+ * copies its whole buffer each time the buffer grows by 32 KiB. A window far above what TCP carries
+ * in one round trip then costs seconds of CPU time. */
+static bool suffers_from_large_window(const struct ssh_session *s)
+{
+    return ssh_peer_is_openssh(s) && strverscmp(s->facts.version, "SSH-2.0-OpenSSH_10.7") < 0;
+}
+
+/* Count n received bytes. Let the window of such a peer double (c->openssh_limit) once the peer has
+ * sent a whole window in about one round trip, which shows that the window limits its rate. */
 static void limit_for_openssh(struct ssh_channel *c, size_t n)
 {
     if (c->timed_left == 0)
@@ -109,7 +115,7 @@ static void limit_for_openssh(struct ssh_channel *c, size_t n)
     uint64_t rtt_ns = c->session->rtt_ns;
     uint64_t margin_ns = c->timed_size == SSH_WINDOW_OPENSSH ? rtt_ns / 8 : rtt_ns / 4;
     if (env_now_ns(c->env) - c->timed_ns <= rtt_ns + margin_ns)
-        c->openssh_limit = 2 * c->timed_size;
+        c->openssh_limit = (uint32_t)max_u64(c->openssh_limit, 2ull * c->timed_size);
 }
 
 /* Grow the receive window by up to three times the consumed bytes (`passed`), so that it quadruples
@@ -121,7 +127,7 @@ static uint32_t grow(struct ssh_channel *c, uint32_t passed)
 {
     struct ssh_session *s = c->session;
     size_t for_way = min_u64(s->rtt_ns / NS_PER_MS * SSH_WINDOW_PER_MS, SSH_WINDOW_MAX);
-    if (ssh_peer_is_openssh(s))
+    if (suffers_from_large_window(s))
         for_way = min_u64(for_way, c->openssh_limit);
     size_t share = SSH_WINDOW_MIN +
                    (SSH_WINDOWS_GROWN_MAX - s->grown + c->local_window_max - SSH_WINDOW_MIN) / 2;

@@ -473,6 +473,8 @@ static void a_bulk_load_waits_for_the_previous_batch_and_notices_its_failure(voi
     assert_int_equal(writeback_waits, 1);
     writeback_errno = ENOSYS;
     assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
+    writeback_errno = EACCES;
+    assert_int_equal(storage_commit(p->s, &op, 1), RC_OK);
     writeback_errno = ENOSPC;
     assert_int_equal(storage_commit(p->s, &op, 1), RC_IO);
     writeback_errno = 0;

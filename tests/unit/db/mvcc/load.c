@@ -328,7 +328,7 @@ static unsigned count_gentle_turns(unsigned rows_per_load)
     return gentle;
 }
 
-static void test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind(void **state)
+static void test_a_sweep_is_gentle_during_writes_unless_it_falls_behind(void **state)
 {
     (void)state;
     assert_int_equal(count_gentle_turns(0), 0);
@@ -408,7 +408,7 @@ int main(void)
         cmocka_unit_test(test_a_postponed_watcher_delays_the_sweep_for_a_limited_time),
         cmocka_unit_test(test_closing_a_loading_watcher_lets_the_next_one_go_on),
         cmocka_unit_test(test_hash_and_compaction_wait_for_their_rows),
-        cmocka_unit_test(test_a_sweep_leaves_the_disk_to_writers_unless_it_falls_behind),
+        cmocka_unit_test(test_a_sweep_is_gentle_during_writes_unless_it_falls_behind),
         cmocka_unit_test(test_waiting_loads_share_one_job),
         cmocka_unit_test(test_canceled_loads_do_not_pile_up),
     };

@@ -557,6 +557,28 @@ static void a_read_request_does_not_confirm_the_leader_of_four(void **state)
     lab_fini(l);
 }
 
+static void a_follower_puts_its_term_into_a_read_request(void **state)
+{
+    (void)state;
+    struct lab *l = lab_one_of_three(&lab);
+    struct read_waiter read = {0};
+    struct lab_talk t;
+    const uint64_t term = consensus_term(l->consensus) + 3;
+    consensus_connected(l->consensus, LAB_MEMBER + 2, true);
+    lab_append(l, term, 10, l->snap.term, 10, "a");
+    lab_run(l);
+    lab_hear(l, 2, 4096, &t);
+    lab_forget(&t);
+    consensus_read(l->consensus, &read);
+    lab_hear(l, 2, 4096, &t);
+    assert_int_equal(t.n, 1);
+    assert_int_equal(t.v[0].kind, MESSAGE_READ_INDEX);
+    assert_int_equal(t.v[0].pair.value, term);
+    consensus_read_cancel(&read);
+    lab_forget(&t);
+    lab_fini(l);
+}
+
 static void what_cannot_be_read_is_refused(void **state)
 {
     static const char *const nonsense[] = {"", "\x01 short", "\x07", "\x08 short", "?"};
@@ -598,6 +620,7 @@ int main(void)
         cmocka_unit_test(a_read_request_waits_for_the_first_commit_of_the_term),
         cmocka_unit_test(a_read_request_of_a_member_without_a_vote_confirms_nothing),
         cmocka_unit_test(a_read_request_does_not_confirm_the_leader_of_four),
+        cmocka_unit_test(a_follower_puts_its_term_into_a_read_request),
         cmocka_unit_test(what_cannot_be_read_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,7 +43,7 @@ static void a_window_grows_to_fill_a_long_way_and_no_further(void **state)
 }
 
 /* Return the server's window after an upload over a round trip of 40 ms, with at most `flying`
- * bytes on their way. The client's key exchange takes 30 ms longer. */
+ * bytes in flight. The client's key exchange takes 30 ms longer. */
 static size_t window_after_upload(const char *version, size_t flying)
 {
     AUTO(lab_fini) struct lab lab;
@@ -68,6 +68,7 @@ static void a_window_for_openssh_grows_only_while_it_limits_the_rate(void **stat
     const char *openssh = "SSH-2.0-OpenSSH_9.2p1";
     assert_int_equal(window_after_upload(openssh, MIB), SSH_WINDOW_OPENSSH);
     assert_in_range(window_after_upload(openssh, 32 * MIB), 12 * MIB, SSH_WINDOW_MAX);
+    assert_in_range(window_after_upload("SSH-2.0-OpenSSH_10.7", MIB), 12 * MIB, SSH_WINDOW_MAX);
     assert_in_range(window_after_upload("SSH-2.0-Go", MIB), 12 * MIB, SSH_WINDOW_MAX);
 }
 
