@@ -27,8 +27,16 @@ static void requests_take_few_round_trips(void **state)
     takes_trips(&r, CALM_LEADER_PUT, 1, 1);
     takes_trips(&r, CALM_FOLLOWER_PUT, 2, 2);
     takes_trips(&r, CALM_LEADER_GET, 1, 1);
-    takes_trips(&r, CALM_FOLLOWER_GET, 2, 2);
+    takes_trips(&r, CALM_FOLLOWER_GET, 1, 1);
     assert_in_range((uint64_t)r.bytes, 2 * 256, 4 * 256); /* once to each follower */
+}
+
+static void a_get_at_a_follower_of_five_waits_for_a_third_member(void **state)
+{
+    (void)state;
+    struct calm_result r;
+    calm_run(&(struct calm_options){.members = 5, .round_trip_ns = TRIP_NS}, &r);
+    takes_trips(&r, CALM_FOLLOWER_GET, 2, 2);
 }
 
 /* R10 */
@@ -53,6 +61,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_take_few_round_trips),
+        cmocka_unit_test(a_get_at_a_follower_of_five_waits_for_a_third_member),
         cmocka_unit_test(many_entries_travel_at_once),
         cmocka_unit_test(many_bytes_travel_in_several_messages),
     };
