@@ -20,7 +20,7 @@ class Price(NamedTuple):
 
 PRICES = [
     Price("switch", "longest pause in the switch", "ms|worst_ms",
-          "Writes wait while the members change to moat's protocol and file formats."),
+          "A switch copies each member's database, which slows a disk that the members share."),
 ]
 
 

@@ -322,7 +322,8 @@ def report(scratch):
     results.tables["run"].fail("put 10x100", "3.7", "on purpose")
     same(results.report(), (0, "", ""))
     _, manual, full = results.pages()
-    has(full, "FAILED: put 10x100, 3.7: on purpose", *(f"`the part {name}`:" for name in parts.PARTS))
+    has(full, "FAILED: put 10x100, 3.7: on purpose",
+        *(f"`the part {name}`\n(2001-02-03, commit c0ffee):" for name in parts.PARTS))
     has(results.block("headline"), "| Memory of a member with 7 million keys | 2 MB | 30 MB | 10 MB |")
     has(results.block("machine"), "are from one run", "2001-02-03", "c0ffee", "abababababab", "<cpu>")
     has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
@@ -393,6 +394,18 @@ def marks(scratch):
     same(results.report(), (0, "", ""))
     has(results.block("overview"), "| 2 MB† | 30 MB |")
     has(results.block("run"), "| 2† (0) | 30 (0) |", "† The disk did not become quiet")
+
+
+@test("bench/report --keep leaves the table of a part that was not run, unless the overview quotes it")
+def kept(scratch):
+    results = Results(scratch)
+    before = results.block("v2")
+    del results.parts["v2"]
+    same(results.report("--keep"), (0, "", ""))
+    same(results.block("v2"), before)
+    has(" ".join(results.block("machine").split()), "tables name an earlier run: v2.")
+    del results.parts["cluster"]
+    has(results.report("--keep")[2], "missing or unfinished: cluster.")
 
 
 @test("bench/report refuses incomplete or mixed results, and with --force the pages state the fault",
