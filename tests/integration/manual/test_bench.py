@@ -323,7 +323,7 @@ def report(scratch):
     same(results.report(), (0, "", ""))
     _, manual, full = results.pages()
     has(full, "FAILED: put 10x100, 3.7: on purpose",
-        *(f"`the part {name}`\n(2001-02-03, commit c0ffee):" for name in parts.PARTS))
+        *(f"`the part {name}`\n(2001-02-03, commit c0ffee, <cpu>):" for name in parts.PARTS))
     has(results.block("headline"), "| Memory of a member with 7 million keys | 2 MB | 30 MB | 10 MB |")
     has(results.block("machine"), "are from one run", "2001-02-03", "c0ffee", "abababababab", "<cpu>")
     has(manual, "| 2 MB | 30 MB | 10 MB | – | 5.0 |", "| 2 µs | 30 µs | FAILED | – | – |")
