@@ -1,6 +1,6 @@
-"""The unfavourable figures that are the price of a feature. bench/report marks all others as unexplained.
+"""The unfavourable figures that moat accepts, and why. bench/report marks all others as unexplained.
 
-Add a line only after profiling the row, and only if removing the cost would remove the feature.
+Add a line only after finding the cause, and only if a fix would remove a feature or cost more than it gains.
 """
 import re
 from typing import NamedTuple, Optional
@@ -19,8 +19,14 @@ class Price(NamedTuple):
 
 
 PRICES = [
-    Price("switch", "longest pause in the switch", "ms|worst_ms",
-          "A switch copies each member's database, which slows a disk that the members share."),
+    Price("degraded", "8% loss under a steady 300 puts/s", "elections",
+          "If loss stalls both of the leader's connections for a second, a better connected member is elected."),
+    Price("ssh", "upload over IP packets .*", "server_ms_per_mb",
+          "sshd answers the keepalive probes that make this upload about 50% faster.", "moat tunnel → sshd"),
+    Price("tenants", "16,384 endpoints .*", "echo_ms",
+          "The hub enlarges its table of endpoints in one step, which takes a few milliseconds at this limit."),
+    Price("limits", "a flood of 700 kB rewrites", "put_ratio",
+          "moat stores these puts. etcd has exceeded its quota and rejects them, which needs no disk write."),
 ]
 
 
