@@ -20,9 +20,10 @@ class Price(NamedTuple):
 
 PRICES = [
     Price("degraded", "8% loss under a steady 300 puts/s", "elections",
-          "If loss stalls both of the leader's connections for a second, a better connected member is elected."),
+          "If packet loss stalls both of the leader's connections for a second, the followers elect a new leader."),
     Price("ssh", "upload over IP packets .*", "server_ms_per_mb",
-          "sshd answers the keepalive probes that make this upload about 50% faster.", "moat tunnel → sshd"),
+          "moat's keepalive probes make this upload about 50% faster, and sshd needs CPU time to answer them.",
+          "moat tunnel → sshd"),
     Price("tenants", "16,384 endpoints .*", "echo_ms",
           "The hub enlarges its table of endpoints in one step, which takes a few milliseconds at this limit."),
     Price("limits", "a flood of 700 kB rewrites", "put_ratio",

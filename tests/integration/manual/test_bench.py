@@ -403,7 +403,7 @@ def kept(scratch):
     del results.parts["v2"]
     same(results.report("--keep"), (0, "", ""))
     same(results.block("v2"), before)
-    has(" ".join(results.block("machine").split()), "tables name an earlier run: v2.")
+    has(" ".join(results.block("machine").split()), "are from an earlier run: v2.")
     del results.parts["cluster"]
     has(results.report("--keep")[2], "missing or unfinished: cluster.")
 
