@@ -396,7 +396,7 @@ def marks(scratch):
     has(results.block("run"), "| 2† (0) | 30 (0) |", "† The disk did not become quiet")
 
 
-@test("bench/report --keep leaves the table of a part that was not run, unless the overview quotes it")
+@test("bench/report --keep leaves the table of a part that was not run, unless another table quotes it")
 def kept(scratch):
     results = Results(scratch)
     before = results.block("v2")
@@ -404,8 +404,8 @@ def kept(scratch):
     same(results.report("--keep"), (0, "", ""))
     same(results.block("v2"), before)
     has(" ".join(results.block("machine").split()), "are from an earlier run: v2.")
-    del results.parts["cluster"]
-    has(results.report("--keep")[2], "missing or unfinished: cluster.")
+    del results.parts["cluster"], results.parts["limits"]  # in the overview, and with a known loss
+    has(results.report("--keep")[2], "missing or unfinished: cluster, limits.")
 
 
 @test("bench/report refuses incomplete or mixed results, and with --force the pages state the fault",
