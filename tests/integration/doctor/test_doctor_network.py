@@ -103,7 +103,8 @@ def own_cas(scratch, kind):
         machines.files.sign(f"peer{number}", f"IP:10.77.0.{number}", authority=f"ca{number}")
         machines.start(number, "--peer-trusted-ca-file", machines.files.file(f"ca{number}.pem"))
     doctor = machines.doctor(host=0)
-    doctor.flags = machines.files.own()
+    # The members repeat their failing handshakes without pause, which can delay those of doctor.
+    doctor.flags = [*machines.files.own(), "--command-timeout", "8s"]
     finding = doctor.finds("peer-refused")
     has(finding["cause"], "no quorum")
     check(re.search("not trusted|unknown authority|issued by CN=ca", finding["cause"]), finding)

@@ -92,19 +92,24 @@ def all_rounds(scratch):
 
 
 @test("bench/rotation has no failed request", tier="ci")
-def rotation(_):
-    status, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}",
-                             "--clients=3", "--grace=0")
-    same(status, 0, out + err)
+def rotation(scratch):
+    saved = Path(scratch.sub("table.json"))
+    # The exit status also depends on a target for the duration, which a busy machine misses.
+    _, out, err = bench("../tools/isolated", BENCH / "rotation", f"--moat={MOAT}",
+                        "--clients=3", "--grace=0", f"--json={saved}")
+    check(saved.exists(), out + err)
+    (row,) = json.loads(saved.read_text("utf-8"))["rows"].values()
+    same(row["moat"]["failures"], [0], out + err)
+    check(row["moat"]["requests"][0] > 0, out + err)
 
 
 @test("bench/fleet brings all devices back to the hub and to sshd", tier="ci")
 def fleet(_):
     peer("openssh/usr/sbin/sshd")
     root_or_leave_out()
-    status, out, err = bench("fleet", "--devices=30", "--sshd-devices=3")
-    same(status, 0, out + err)
-    has(out, "| 30 devices ")
+    # The exit status also depends on a target for the duration. A device that stays away prevents the table.
+    _, out, err = bench("fleet", "--devices=30", "--sshd-devices=3")
+    check("| 30 devices " in out, out + err)
     check(re.search(rf"\| 3 devices .*\| +{ONCE} \| +{ONCE} \| +– \|", out), out)
 
 
