@@ -11,6 +11,9 @@ export CCACHE_DEPEND := 1
 program := src/cmd/moat
 packages := run
 last_release := 5865cc1e
+# CI has passed this commit, and concentrates on the files that have changed since. When those become
+# many, name a newer commit that CI has passed.
+last_checked := 706e87736
 needs := build/test-needs.txt
 TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))

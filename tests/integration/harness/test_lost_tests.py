@@ -96,6 +96,26 @@ def integration_files(scratch):
     same(sorted(re.findall(r"^FAILED +(\w+)", output, re.M)), sorted(faults), output)
 
 
+@test("a sample has a test of each file and all earlier tiers, reports the rest, and four seeds run all")
+def samples(scratch):
+    tree = Tree(scratch, "tests/integration/run")
+    tree.add_harness()
+    counts = {"one": 1, "six": 6, "changed": 3}
+    for name, count in counts.items():
+        slow = f"for n in range({count}): test(f'slow {{n}}', 'ci')(lambda _: None)"
+        tree.write(f"tests/integration/good/test_{name}.py", SAMPLE + slow)
+    variables = {"MOAT_TIER": "ci", "MOAT_UNSAMPLED": "tests/integration/good/test_changed.py"}
+    ran = set()
+    for seed in range(7, 11):
+        output = tree.passes("tests/integration/run", MOAT_SAMPLE=str(seed), **variables)
+        has(output, "9 passed, 0 failed, 4 skipped", "4  not in this sample")
+        slow = re.findall(r"^ok +(\w+): slow (\d)", output, re.M)
+        same(sorted(name for name, _ in slow), [*["changed"] * 3, "one", "six", "six"])
+        ran.update(slow)
+    same(len(ran), sum(counts.values()))
+    has(tree.passes("tests/integration/run", MOAT_SAMPLE="", **variables), "13 passed, 0 failed, 0 skipped")
+
+
 @test("tests/run fails for a test or suite that was selected and not reported, and for an unused word",
       tier="ci")
 def whole_run(scratch):

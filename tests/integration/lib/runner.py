@@ -163,9 +163,10 @@ def earlier_results():
     return results.parse(Path(path).read_text("utf-8")) if path else []
 
 
-def run_tests(wanted, make_scratch=harness.Scratch, tier=harness.TIER, target="test"):
+def run_tests(wanted, make_scratch=harness.Scratch, tier=harness.TIER, target="test", omitted=()):
     """Run every test up to this tier for whose "name: sentence" wanted says yes; return the exit status
-    that agrees with the closing line, "N passed, N failed, N skipped". target is make's name for the suite."""
+    that agrees with the closing line, "N passed, N failed, N skipped". target is make's name for the suite.
+    The titles in omitted are reported as skipped."""
     signal.signal(signal.SIGALRM, _out_of_time)
     # A shell that runs us in the background ignores it, and what we start would inherit that.
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -177,6 +178,8 @@ def run_tests(wanted, make_scratch=harness.Scratch, tier=harness.TIER, target="t
         begun = time.monotonic()
         if harness.TIERS.index(test.tier) > harness.TIERS.index(tier):
             verdicts = [("later", f"slow variants of a later tier; run: make {target} TIER={test.tier}")]
+        elif test.title in omitted:
+            verdicts = [("later", "not in this sample; run again without MOAT_SAMPLE")]
         else:
             verdicts = _verdicts(test, make_scratch, keep=counts["FAILED"] < KEPT_MAX)
         for verdict, note in verdicts:
