@@ -11,8 +11,8 @@ export CCACHE_DEPEND := 1
 program := src/cmd/moat
 packages := run
 last_release := 5865cc1e
-# CI has passed this commit, and concentrates on the files that have changed since. When those become
-# many, name a newer commit that CI has passed.
+# CI lints the files that have changed since this commit, and runs their tests without a sample.
+# docs/internals/hacking.md says when to update it.
 last_checked := 706e87736
 needs := build/test-needs.txt
 TIER := test

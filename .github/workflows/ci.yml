@@ -13,7 +13,7 @@ jobs:
   amd64:
     uses: ./.github/workflows/debian.yml
     with:
-      command: MOAT_SAMPLE= .ci/run
+      command: MOAT_SAMPLE='' .ci/run
 
   arm64:
     uses: ./.github/workflows/debian.yml

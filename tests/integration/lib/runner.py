@@ -179,7 +179,7 @@ def run_tests(wanted, make_scratch=harness.Scratch, tier=harness.TIER, target="t
         if harness.TIERS.index(test.tier) > harness.TIERS.index(tier):
             verdicts = [("later", f"slow variants of a later tier; run: make {target} TIER={test.tier}")]
         elif test.title in omitted:
-            verdicts = [("later", "not in this sample; run again without MOAT_SAMPLE")]
+            verdicts = [("later", "not in this sample; to run every test, set MOAT_SAMPLE=''")]
         else:
             verdicts = _verdicts(test, make_scratch, keep=counts["FAILED"] < KEPT_MAX)
         for verdict, note in verdicts:
