@@ -263,16 +263,18 @@ class Host:
             let_in, said = visited
             if let_in:
                 return "it is let in"
-            if silent or self.notices(case, begin):
+            noticed = silent or self.notices(case, begin)
+            # On a busy machine, the short time can end before the client has read the server's alert.
+            says_why = self.rival or who == "etcdctl 3.4" or re.search(case.client, said)
+            if noticed and says_why:
                 break
-        else:
+        if not noticed:
             return f"the server's log has no {case.server!r}: {self.log(begin)}"
         if self.rival:
             return ""
         counted = {reason for reason, _ in self.counts() - counts}
         if not silent and case.counter not in counted:
             return f"it is counted as {counted}"
-        says_why = who == "etcdctl 3.4" or re.search(case.client, said)
         return "" if says_why else f"it says: {said}"
 
     def cases(self, who):
