@@ -2,7 +2,6 @@
 
 #include "core/base/text.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -392,8 +391,17 @@ bool value_hex_read(struct slice text, size_t n, uint8_t *out)
     return true;
 }
 
+/* The bytes may be secret, such as an expected MAC, so this uses neither a table nor a branch. */
+static char to_hex_digit(unsigned n)
+{
+    return (char)('0' + n + ((9 - n) >> 8 & ('a' - '0' - 10)));
+}
+
 void value_hex_write(struct slice bytes, char *out)
 {
-    for (size_t i = 0; i < bytes.n; i++)
-        snprintf(out + 2 * i, 3, "%02x", bytes.p[i]);
+    for (size_t i = 0; i < bytes.n; i++) {
+        out[2 * i] = to_hex_digit(bytes.p[i] / 16u);
+        out[2 * i + 1] = to_hex_digit(bytes.p[i] % 16u);
+        out[2 * i + 2] = '\0';
+    }
 }

@@ -4,6 +4,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -291,6 +292,14 @@ static void hexadecimal_bytes_are_read_back(void **state)
     assert_memory_equal(bytes, "\x0a\xff", 2);
     assert_false(value_hex_read(SLICE_LIT("0af"), 2, bytes));
     assert_false(value_hex_read(SLICE_LIT("0afg"), 2, bytes));
+    for (unsigned byte = 0; byte < 256; byte++) {
+        char expected[3];
+        snprintf(expected, sizeof(expected), "%02x", byte);
+        value_hex_write(slice_of(&(uint8_t){(uint8_t)byte}, 1), text);
+        assert_string_equal(text, expected);
+    }
+    value_hex_write((struct slice){0}, text);
+    assert_string_equal(text, "ff");
 }
 
 int main(void)
