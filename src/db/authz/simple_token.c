@@ -65,11 +65,13 @@ void simple_tokens_free(struct simple_tokens *t)
 void simple_token_letters(const uint8_t random[SIMPLE_TOKEN_LETTERS],
                           char out[SIMPLE_TOKEN_LETTERS + 1])
 {
-    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     /* 256 is not a multiple of 52, so some letters are more frequent than others, by a ratio of 5
-     * to 4. The 16 letters still have 90 bits of entropy. */
-    for (unsigned i = 0; i < SIMPLE_TOKEN_LETTERS; i++)
-        out[i] = letters[random[i] % (sizeof(letters) - 1)];
+     * to 4. The 16 letters still have 90 bits of entropy. They are secret, so they are computed
+     * without a table or a branch: 0 to 25 give a to z, and 26 to 51 give A to Z. */
+    for (unsigned i = 0; i < SIMPLE_TOKEN_LETTERS; i++) {
+        unsigned n = random[i] % 52u;
+        out[i] = (char)('a' + n - ((25 - n) >> 8 & ('a' + 26 - 'A')));
+    }
     out[SIMPLE_TOKEN_LETTERS] = '\0';
 }
 

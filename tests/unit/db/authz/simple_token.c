@@ -75,7 +75,7 @@ static void letters_are_letters(void **state)
         memset(random, (int)i, sizeof(random));
         simple_token_letters(random, out);
         assert_int_equal(strlen(out), SIMPLE_TOKEN_LETTERS);
-        assert_true((out[0] >= 'a' && out[0] <= 'z') || (out[0] >= 'A' && out[0] <= 'Z'));
+        assert_int_equal(out[0], "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"[i % 52]);
     }
 }
 
