@@ -12,11 +12,14 @@
 
 /* ---- Parsing ---- */
 
-/* Return the length of the comment at the start of s, or 0 if there is none. */
-static size_t comment_len(struct slice s)
+/* Return the length of the comment at the start of s, or 0 if there is none. *unclosed records that
+ * a block comment has no end. No later one can have an end then, and searching for each would take
+ * quadratic time. */
+static size_t comment_len(struct slice s, bool *unclosed)
 {
     if (s.n > 1 && s.p[0] == '/' && s.p[1] == '*') {
-        const uint8_t *end = memmem(s.p + 2, s.n - 2, "*/", 2);
+        const uint8_t *end = *unclosed ? NULL : memmem(s.p + 2, s.n - 2, "*/", 2);
+        *unclosed = !end;
         return end ? (size_t)(end - s.p) + 2 : 0;
     }
     if (s.p[0] != '#' && (s.n < 2 || s.p[0] != '/' || s.p[1] != '/'))
@@ -29,10 +32,11 @@ static size_t comment_len(struct slice s)
 static void blank_out(struct buf *b)
 {
     size_t comma = 0; /* 1 + the offset of a comma that may be trailing; 0 if there is none */
+    bool unclosed = false;
     if (slice_has_prefix(buf_slice(b), SLICE_LIT(JSON_MARK)))
         memset(b->p, ' ', strlen(JSON_MARK));
     for (size_t i = 0; i < b->n; i++) {
-        size_t n = comment_len(slice_skip(buf_slice(b), i));
+        size_t n = comment_len(slice_skip(buf_slice(b), i), &unclosed);
         uint8_t c = b->p[i];
         if (n > 0) {
             for (; n > 0; n--, i++)

@@ -64,6 +64,19 @@ static void what_is_no_json_is_named_with_its_place(void **state)
     lab_close(&lab);
 }
 
+static void an_unclosed_comment_is_an_error_at_its_start(void **state)
+{
+    struct lab lab;
+    struct doc t;
+    (void)state;
+    LAB_OPEN(&lab, "version");
+    assert_int_equal(parse(&lab, &t, SLICE_LIT("/*a*/[/*b*/1, /* c /* d #e\n/* ,]")), RC_INVALID);
+    lab_says(&lab, CFSSL_PLAIN, "invalid value /", "a.json:1:15: ");
+    assert_true(slice_is(buf_slice(&t.bytes), "     [     1, /* c /* d   \n/*  ]"));
+    doc_fini(&t);
+    lab_close(&lab);
+}
+
 static void a_text_cut_anywhere_is_none(void **state)
 {
     const struct slice text = SLICE_LIT("{\"a\":[{\"b\":\"\\u00e4\"},true,null,-1.5e3],\"c\":{}}");
@@ -125,6 +138,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(texts_as_people_save_them_are_taken),
         cmocka_unit_test(what_is_no_json_is_named_with_its_place),
+        cmocka_unit_test(an_unclosed_comment_is_an_error_at_its_start),
         cmocka_unit_test(a_text_cut_anywhere_is_none),
         cmocka_unit_test(depth_has_an_end),
         cmocka_unit_test(a_value_of_another_kind_is_refused),
