@@ -358,7 +358,7 @@ static int64_t exponent(struct slice s, size_t at)
     bool negative = at < s.n && s.p[at] == '-';
     int64_t v = 0;
     at += at < s.n && (s.p[at] == '-' || s.p[at] == '+');
-    for (; at < s.n; at++)
+    for (; at < s.n && s.p[at] >= '0' && s.p[at] <= '9'; at++)
         v = v < 1000000000 ? v * 10 + (s.p[at] - '0') : v;
     return negative ? -v : v;
 }

@@ -177,6 +177,16 @@ static void test_whole_numbers_in_every_notation(void **state)
     }
 }
 
+/* Bytes below '0' must not count as negative digits, because many of them would overflow. */
+static void test_an_exponent_ends_at_its_last_digit(void **state)
+{
+    bool negative;
+    uint64_t v = 0;
+    (void)state;
+    assert_true(json_number_whole(SLICE_LIT("1e1                        "), &negative, &v));
+    assert_int_equal(v, 10);
+}
+
 static size_t span(struct slice text, size_t piece, bool *complete)
 {
     struct json_span s = {0};
@@ -214,6 +224,7 @@ int main(void)
         cmocka_unit_test(test_escapes_are_undone),
         cmocka_unit_test(test_a_fault_has_its_place),
         cmocka_unit_test(test_whole_numbers_in_every_notation),
+        cmocka_unit_test(test_an_exponent_ends_at_its_last_digit),
         cmocka_unit_test(test_the_end_of_a_value_is_found_in_any_pieces),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
