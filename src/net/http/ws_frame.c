@@ -164,14 +164,15 @@ enum ws_step ws_next(struct ws_reader *r, uint8_t *in, size_t n, size_t max, siz
         size_t take = n - *used < r->left ? n - *used : (size_t)r->left;
         if (!is_control(r) && take > max)
             take = max;
-        unmask(r, in + *used, take);
+        uint8_t *payload = take > 0 ? in + *used : NULL; /* NULL + 0 is undefined in C23 */
+        unmask(r, payload, take);
         *used += take;
         if (is_control(r)) {
             if (take > 0)
-                memcpy(r->control + r->control_n, in + *used - take, take);
+                memcpy(r->control + r->control_n, payload, take);
             r->control_n = (uint8_t)(r->control_n + take);
         } else if (take > 0) {
-            found->piece = slice_of(in + *used - take, take);
+            found->piece = slice_of(payload, take);
             return WS_STEP_PIECE;
         }
         if (r->left > 0)

@@ -179,6 +179,23 @@ static void test_close_codes_that_are_taken(void **state)
     }
 }
 
+/* A connection without buffered input passes NULL. Clang's UBSan reports any arithmetic on it. */
+static void test_no_input_within_a_frame(void **state)
+{
+    uint8_t head[] = {0x81, 0x81, 0, 0, 0, 0};
+    uint8_t payload[] = {'a'};
+    struct ws_reader r;
+    struct ws_found found = {0};
+    size_t used;
+    (void)state;
+    ws_reader_init(&r, MESSAGE_MAX);
+    assert_int_equal(ws_next(&r, head, sizeof(head), 1, &used, &found), WS_STEP_MORE);
+    assert_int_equal(ws_next(&r, NULL, 0, 1, &used, &found), WS_STEP_MORE);
+    assert_int_equal(used, 0);
+    assert_int_equal(ws_next(&r, payload, sizeof(payload), 1, &used, &found), WS_STEP_PIECE);
+    assert_true(slice_eq(found.piece, SLICE_LIT("a")));
+}
+
 static void test_frames_of_a_server(void **state)
 {
     struct buf out = {0};
@@ -200,6 +217,7 @@ int main(void)
         cmocka_unit_test(test_messages_that_are_too_big),
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_close_codes_that_are_taken),
+        cmocka_unit_test(test_no_input_within_a_frame),
         cmocka_unit_test(test_frames_of_a_server),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
