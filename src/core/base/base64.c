@@ -61,7 +61,8 @@ enum rc base64_decode(struct slice in, struct buf *out)
         if (c == '\r' || c == '\n')
             continue;
         if (c == '=') {
-            pads++;
+            if (++pads > 2)
+                return RC_MALFORMED;
             continue;
         }
         uint8_t value = value_of(c, url);

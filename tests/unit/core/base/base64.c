@@ -71,8 +71,8 @@ static void test_what_go_takes(void **state)
 static void test_what_go_refuses(void **state)
 {
     static const char *const bad[] = {
-        "Z",    "Zm9vY",    "=",        "====", "Zg=",     "Zg=a",  "Z===",
-        "_+8=", "Zg==Zg==", "Zm9v====", "Z g=", "Zg\x80=", "Zm8==="};
+        "Z",        "Zm9vY",    "=",    "====",    "Zg=",    "Zg=a",     "Z===",    "_+8=",
+        "Zg==Zg==", "Zm9v====", "Z g=", "Zg\x80=", "Zm8===", "Zg======", "Zm8====="};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(bad); i++)
         expect(bad[i], NULL);
