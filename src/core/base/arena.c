@@ -1,6 +1,7 @@
 #include "core/base/arena.h"
 
 #include "core/base/mem.h"
+#include "core/base/must.h"
 #include "core/base/secret.h"
 
 #include <stdalign.h>
@@ -43,6 +44,7 @@ void arena_wipe(struct arena *a)
 void *arena_alloc(struct arena *a, size_t n)
 {
     size_t align = alignof(max_align_t);
+    must(n <= SIZE_MAX / 4); /* rounding and doubling the size must not overflow */
     size_t need = (n + (n == 0) + align - 1) / align * align; /* nothing has a place, too */
     if (need > a->left) {
         size_t size = ARENA_BLOCK_MIN;

@@ -3,8 +3,11 @@
 #include "core/base/arena.h"
 
 #include <setjmp.h>
+#include <signal.h>
 #include <stdalign.h>
 #include <stdarg.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -106,6 +109,22 @@ static void a_string_is_terminated(void **state)
     arena_fini(&a);
 }
 
+static void a_size_that_overflows_ends_the_process(void **state)
+{
+    (void)state;
+    int status;
+    pid_t child = fork();
+    assert_true(child >= 0);
+    if (child == 0) {
+        struct arena a = {0};
+        close(STDERR_FILENO);
+        signal(SIGABRT, SIG_DFL);
+        _exit(arena_alloc(&a, SIZE_MAX) != NULL);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -116,6 +135,7 @@ int main(void)
         cmocka_unit_test(a_copy_is_its_own),
         cmocka_unit_test(a_secret_is_wiped_wherever_it_is),
         cmocka_unit_test(a_string_is_terminated),
+        cmocka_unit_test(a_size_that_overflows_ends_the_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
