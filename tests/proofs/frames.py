@@ -47,7 +47,8 @@ def read_execution(conditions: str) -> Execution:
     result = Execution()
     used: set[str] = set()
     running: dict[tuple[str, int], Loop] = {}
-    for step in STEP.findall(conditions):
+    # Each unwinding assertion is printed, too, with the steps that lead to it.
+    for step in STEP.findall(conditions, conditions.rfind("\n{-1} ")):
         assignment = ASSIGNMENT.match(step)
         variable, part, value = assignment.groups() if assignment else ("", "", "")
         function = variable.split("::")[0]

@@ -8,7 +8,7 @@
 /* The models must come first. */
 #include "core/base/arena.h"
 
-/* The real allocator rounds the size up, so the size must not be near SIZE_MAX. */
+/* The real allocator asserts this limit, too. */
 #define ARENA_ALLOCATE(n, zeroed) (CHECK((n) <= SIZE_MAX / 4), ALLOCATE(n, zeroed))
 #define arena_alloc(a, n)         ARENA_ALLOCATE(n, false)
 #define arena_zalloc(a, n)        ARENA_ALLOCATE(n, true)
