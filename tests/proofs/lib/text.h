@@ -1,7 +1,8 @@
 /* text - models of the text functions that several parsers share.
  *
  * The proofs of parsers/text*.c and primitives/base64.c show that the real functions do what these
- * models assume. */
+ * models assume. Such a proof includes the real source, and defines REAL_TEXT, REAL_VALUE and so on
+ * to omit the models of that source. */
 #ifndef PROOFS_LIB_TEXT_H
 #define PROOFS_LIB_TEXT_H
 
@@ -29,14 +30,16 @@ static enum rc any_failure(void)
 
 /* ---- Messages ---- */
 
-/* The model does not write the message, so that no INDUCTION has to list it. The text of a message
- * is only ever passed to a "%s". */
+#ifndef REAL_ERR
+/* The model does not write *err, so that no INDUCTION has to list it. It is therefore valid only
+ * for code that does not branch on *err, and that passes the message only to a "%s". */
 enum rc err_set(struct err *err, enum rc rc, const char *fmt, ...)
 {
     CHECK(!err || can_write(err, sizeof(*err)));
     CHECK_FORMAT(fmt);
     return rc;
 }
+#endif
 
 char *mem_printf(const char *fmt, ...)
 {
@@ -46,6 +49,7 @@ char *mem_printf(const char *fmt, ...)
 
 /* ---- core/base/text.h ---- */
 
+#ifndef REAL_TEXT
 struct slice text_trim(struct slice s)
 {
     return any_part_of(s);
@@ -64,7 +68,7 @@ struct slice text_trim_space(struct slice s)
 const char *text_hidden(struct slice s)
 {
     CHECK(is_slice(s));
-    return s.n > 0 && any_bool() ? "a character" : NULL;
+    return s.n > 0 && any_bool() ? any_string(OBJECT_MAX) : NULL;
 }
 
 void text_show(struct slice s, char *out, size_t max)
@@ -78,13 +82,15 @@ const char *text_quote(struct slice s, char out[TEXT_QUOTED_MAX])
     text_show(s, out, TEXT_QUOTED_MAX);
     return out;
 }
+#endif
 
 /* ---- core/base/value.h ---- */
 
+#ifndef REAL_VALUE
 enum rc value_uint(struct slice text, enum value_unit unit, uint64_t max, uint64_t *out,
                    struct err *err)
 {
-    CHECK(is_slice(text));
+    CHECK(is_slice(text) && (unsigned)unit <= VALUE_S && (!err || can_write(err, sizeof(*err))));
     if (text.n == 0 || any_bool())
         return any_failure();
     *out = any_up_to(max);
@@ -110,6 +116,7 @@ void value_hex_write(struct slice bytes, char *out)
     if (bytes.n > 0)
         print_anything(out, 2 * bytes.n + 1);
 }
+#endif
 
 /* ---- core/base/base64.h ---- */
 
@@ -129,6 +136,7 @@ enum rc base64_decode(struct slice in, struct buf *out)
 
 /* ---- core/text/utf8.h ---- */
 
+#ifndef REAL_UTF8
 bool utf8_valid(struct slice s)
 {
     CHECK(is_slice(s));
@@ -146,9 +154,11 @@ void utf8_append(uint32_t c, struct buf *out)
     CHECK(c <= 0x10ffff);
     buf_append_anything(out, 1 + any_up_to(3));
 }
+#endif
 
 /* ---- core/text/percent.h ---- */
 
+#ifndef REAL_PERCENT
 int percent_escape_value(struct slice text)
 {
     CHECK(is_slice(text));
@@ -182,9 +192,11 @@ struct slice percent_copy(struct slice text, struct arena *arena)
     ASSUME(copy[n] == '\0' && (n > 0 || text.n == 0));
     return slice_of(copy, n);
 }
+#endif
 
 /* ---- core/text/url_split.h ---- */
 
+#ifndef REAL_URL_SPLIT
 struct slice url_take_scheme(struct slice *text)
 {
     struct slice scheme = any_part_of(*text);
@@ -210,5 +222,6 @@ struct url_host url_split_host(struct slice host_port)
 {
     return (struct url_host){any_part_of(host_port), any_bool(), any_part_of(host_port)};
 }
+#endif
 
 #endif
