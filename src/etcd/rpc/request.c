@@ -427,11 +427,13 @@ static struct slice take_some(struct grpc *g, struct slice piece)
         buf_reserve(&g->message, room);
     if (n > 0)
         buf_append(&g->message, piece.p, n);
+    /* Advance now: if the call ends below, it frees g->waiting, into which `piece` may point. */
+    piece = slice_skip(piece, n);
     if (!afford(g, g->message.n == len))
         grpc_reject(g, GRPC_RESOURCE_EXHAUSTED, etcd_error_text(ETCD_REQUEST_TOO_MANY_REQUESTS));
     else if (g->message.n == len && unpack(g))
         hand_over(g);
-    return slice_skip(piece, n);
+    return piece;
 }
 
 static struct slice take(struct grpc *g, struct slice piece)
