@@ -319,17 +319,18 @@ static void show_hosts(const X509 *x, char *out, size_t cap)
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && n + 1 < cap; i++) {
         int type;
         const ASN1_STRING *s = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+        bool text = type == GEN_DNS || type == GEN_URI || type == GEN_EMAIL;
+        if (!text && type != GEN_IPADD)
+            continue; /* the value need not be an ASN1_STRING */
         /* The peer controls this length, so an IP address entry can have a size other than 4 or 16
          * bytes. */
         int length = ASN1_STRING_length(s);
         char ip[IP_TEXT_MAX];
         if (type == GEN_IPADD && !ip_write(slice_of(ASN1_STRING_get0_data(s), (size_t)length), ip))
             snprintf(ip, sizeof(ip), "?");
-        bool text = type == GEN_DNS || type == GEN_URI || type == GEN_EMAIL;
-        if (text || type == GEN_IPADD)
-            n += (size_t)snprintf(out + n, cap - n, "%s%.*s", n ? " " : "",
-                                  text ? length : (int)strlen(ip),
-                                  text ? (const char *)ASN1_STRING_get0_data(s) : ip);
+        n += (size_t)snprintf(out + n, cap - n, "%s%.*s", n ? " " : "",
+                              text ? length : (int)strlen(ip),
+                              text ? (const char *)ASN1_STRING_get0_data(s) : ip);
     }
     GENERAL_NAMES_free(names);
 }
