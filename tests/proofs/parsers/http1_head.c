@@ -1,4 +1,6 @@
-/* The heads of HTTP/1 requests and responses, for all inputs and any number of headers. */
+/* The heads of HTTP/1 requests and responses, for all inputs and any number of headers.
+ *
+ * An accepted request has a path that is not empty, as lib/rpc_http.h assumes. */
 #include "lib/http1_state.h"
 
 STUBS(slice_skip, slice_is, slice_eq_fold, http_trim);
@@ -60,12 +62,19 @@ bool stub_cut(struct slice *in, const char *sep, struct slice *out)
     return true;
 }
 
+static bool has_path_if_accepted(const struct http_request *r, struct h1_refusal no)
+{
+    return no.status != 0 || r->path.n > 0;
+}
+
 struct h1_refusal stub_parse_target(struct slice target, struct http_stream *s)
 {
     CHECK(is_slice(target) && is_slice(s->request.method));
     havoc_slice(&s->request.path);
     havoc_slice(&s->request.authority);
-    return any_refusal();
+    struct h1_refusal no = any_refusal();
+    ASSUME(has_path_if_accepted(&s->request, no));
+    return no;
 }
 
 struct h1_refusal stub_parse_fields(struct slice in, const char *end, struct http_stream *s)
@@ -133,7 +142,7 @@ void prove_target(void)
     struct http_stream s = {.request.method = any_slice()};
     struct h1_refusal no = parse_target(any_slice(), &s);
     CHECK(is_slice(s.request.path) && is_slice(s.request.authority));
-    CHECK(is_refusal(no));
+    CHECK(is_refusal(no) && has_path_if_accepted(&s.request, no));
     REACH(no.status == 0 && s.request.authority.n > 0);
 }
 
@@ -181,7 +190,7 @@ void prove_request(void)
     struct h1_head head;
     struct h1_refusal no = h1_parse_head(any_slice_of(1 + any_up_to(OBJECT_MAX)), &s, &head);
     CHECK(is_slice(s.request.method) && is_slice(s.request.path) && is_slice(s.request.authority));
-    CHECK(is_refusal(no));
+    CHECK(is_refusal(no) && has_path_if_accepted(&s.request, no));
     REACH(no.status == 0 && head.framing == H1_CHUNKED && head.expect_continue);
 }
 

@@ -60,7 +60,7 @@ void prove_field(void)
     struct h2_head head = ANY(struct h2_head);
     struct slice value = any_slice();
     enum h2_field field = h2_head_field(&head, any_slice(), &value);
-    CHECK(is_slice(value));
+    CHECK(is_slice(value) && (field != H2_BAD || is_string(head.why)));
     REACH(field == H2_SCHEME);
 }
 
@@ -70,6 +70,7 @@ void prove_trailer(void)
     PLANTED("net/http/h2_head.c", "value.n != 8 || ", "");
     struct h2_head head = ANY(struct h2_head);
     bool fine = h2_head_trailer(&head, any_slice(), any_slice());
+    CHECK(fine || is_string(head.why));
     REACH(fine);
 }
 
