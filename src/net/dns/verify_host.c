@@ -126,9 +126,9 @@ static bool is_wildcard(const char *name)
 /* Return true if `name` matches the host name `own`. A wildcard matches subdomains of any depth. */
 static bool covers(const char *name, struct slice own)
 {
-    struct slice end = slice_str(name + 1);
     if (!is_wildcard(name))
         return slice_eq(slice_str(name), own);
+    struct slice end = slice_str(name + 1);
     return own.n > end.n && slice_has_suffix(own, end);
 }
 

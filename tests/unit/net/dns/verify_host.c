@@ -70,6 +70,7 @@ static void names_lead_to_the_address(void **state)
         {"10.0.0.1", {"b", "*.org"}, true}, /* at any depth */
         {"10.0.0.1", {"example.org"}, false},
         {"10.0.0.1", {"*.m1.example.org"}, false},
+        {"10.0.0.1", {""}, false}, /* a certificate may contain an empty DNS name */
         {"10.0.0.2", {"there", "here"}, true},
         {"10.0.0.2", {"there"}, false},
         {"10.0.0.2", {"*.here"}, false}, /* a wildcard has no address */
