@@ -11,27 +11,32 @@ UNWIND(slice_is, 18);
 /* These get no bytes of the request. */
 IGNORES(request_refuse, members_was_removed, switch_phase);
 
+/* The result goes only to members_was_removed. */
 const struct members *state_members(const struct state *s)
 {
     return NULL;
 }
 
+/* The result goes only to http_conn_peer. */
 struct http_conn *http_stream_conn(struct http_stream *s)
 {
     return NULL;
 }
 
+/* Each header may be absent, or have any value. */
 struct slice http_request_header(const struct http_request *r, const char *name)
 {
     return any_slice();
 }
 
+/* The connection may or may not use TLS. */
 const struct http_peer *http_conn_peer(const struct http_conn *c)
 {
     return mem_alloc(sizeof(struct http_peer));
 }
 
-/* The real function parses the URLs with conf_urls_parse, which text_url.c proves. */
+/* The real function parses the URLs with conf_urls_parse, which text_url.c proves. It then stores
+ * the text of x-peerurls, which net/fetch/endpoint.c parses later. That parser has no proof. */
 void peer_note_stranger(struct rafthttp *t, uint64_t id, struct slice urls)
 {
     CHECK(is_slice(urls));

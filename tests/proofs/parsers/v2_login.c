@@ -1,11 +1,13 @@
-/* The Authorization header of a v2 request, for all inputs. v2_user_name.c proves the lookup of the
- * user, and password.c the comparison of the password. */
+/* The Authorization header of a v2 request, for all inputs. password.c proves the comparison of the
+ * password. find_hashes has no proof; of its lookups, v2_user_name.c proves how the user's name
+ * becomes a path in the v2 store, and the walk along that path. */
 #include "lib/tokens_http.h"
 
 STUBS(slice_skip, slice_eq_fold);
 
 #include "server/v2/login.c"
 
+/* The real function returns a user's name only if the client has a verified certificate. */
 struct slice rpc_http_user(struct rpc_http_request *req)
 {
     return any_slice();
@@ -16,6 +18,7 @@ static void logged_in(struct v2_call *call)
     CHECK(is_slice(call->who.name) && is_slice(call->who.token));
 }
 
+/* The real function passes the name to two lookups, and copies stored hashes of a fixed length. */
 bool stub_find_hashes(struct v2_call *call, struct question *q)
 {
     CHECK(is_slice(call->who.name));
