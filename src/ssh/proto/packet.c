@@ -356,7 +356,7 @@ enum rc ssh_packet_open(struct ssh_packets *p, struct slice *in, uint8_t plain[S
         memcpy(plain, packet + LENGTH, n);
     else if (!c->mode->open(c, p->sequence, packet, n, plain))
         return RC_CORRUPT;
-    *in = slice_skip(*in, whole - p->partial.n);
+    *in = slice_skip(*in, p->partial.n > 0 ? 0 : whole); /* gather consumes what it copies */
     buf_fini(&p->partial);
     p->sequence++;
     if (plain[0] < PADDING_MIN || plain[0] > n - 2)
