@@ -27,12 +27,15 @@ static void check_headers(const struct http_header *headers, size_t n)
     CHECK(i >= n || (is_slice(headers[i].name) && is_slice(headers[i].value)));
 }
 
+/* The real function copies the headers, which may quote the request, and replaces their control
+ * characters. This model checks only that the headers are readable. */
 void http_stream_headers(struct http_stream *s, unsigned status, const struct http_header *h,
                          size_t n, int64_t length)
 {
     check_headers(h, n);
 }
 
+/* The peer may have any address and any certificate name, and may use TLS. */
 const struct http_peer *http_conn_peer(const struct http_conn *c)
 {
     static struct http_peer peer;

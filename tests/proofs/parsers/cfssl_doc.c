@@ -105,12 +105,14 @@ void prove_node(void)
 
 /* ---- The document, and its error message ---- */
 
+/* The real function only formats and stores the message. */
 enum rc cfssl_fail(struct cfssl *c, enum cfssl_code code, const char *fmt, ...)
 {
     CHECK_FORMAT(fmt);
     return RC_INVALID;
 }
 
+/* lib/libc.h has no model of strstr. This one may find the part anywhere in the string. */
 char *strstr(const char *s, const char *part)
 {
     return memmem(s, strlen(s), part, strlen(part));

@@ -64,7 +64,9 @@ const struct rpc_method *stub_method_at(const struct rpc_server *s, struct slice
 void prove_begin(void)
 {
     STUBS(method_at);
-    /* The parsers among these get the request unchanged, and have proofs of their own. */
+    /* host_origin.c proves access_origin_may_act, and websocket.c proves http_stream_websocket. No
+     * proof runs http_websocket_requested; http1_head.c proves its parser, h1_has_token. The last
+     * three functions prepare or send the response. */
     IGNORES(access_origin_may_act, http_websocket_requested, http_stream_websocket,
             route_refuse_handshake, gateway_out_init, gateway_refuse);
     PLANTED("etcd/rpc/gateway.c", "timeout.n < 32 ? timeout.n : 32", "32");
@@ -85,7 +87,8 @@ void prove_token(void)
 
 void prove_content_length(void)
 {
-    /* These functions get the size, and no bytes of the header. */
+    /* These functions get no bytes of Content-Length. open_call reads the token headers. No proof
+     * runs open_call, but prove_token proves its parser, token_of. */
     IGNORES(admission_item_new, admission_ask, gate_wants_sizes, gate_announce, gate_origin,
             open_call, http_stream_expect);
     PLANTED("etcd/rpc/gateway.c", "value_uint(length,", "value_uint(slice_skip(length, 1),");

@@ -133,6 +133,9 @@ void prove_take_some(void)
     STUBS(announce);
     PLANTED("etcd/rpc/request.c", "g->head_n < RPC_FRAME_LEN && ",
             "g->head_n <= RPC_FRAME_LEN && ");
+    /* This bug advances the input after the end of the call has freed it. */
+    PLANTED("etcd/rpc/request.c", "hand_over(g);\n    return piece;",
+            "hand_over(g);\n    return slice_skip(slice_of(piece.p - n, piece.n + n), n);");
     struct grpc *g = any_call();
     ASSUME(!g->answered); /* stub_take_some checks this */
     piece_len = any_up_to(OBJECT_MAX);

@@ -25,6 +25,7 @@ void stub_buf_append_u8(struct buf *b, uint8_t v)
     *buf_extend(b, 1) = v;
 }
 
+/* The result only selects the error text, so the stub need not compare the bytes. */
 bool stub_slice_has_prefix(struct slice s, struct slice prefix)
 {
     CHECK(is_slice(s) && is_slice(prefix));
@@ -81,7 +82,7 @@ static const char *stalled(void *arg)
 
 void prove_user_agent(void)
 {
-    IGNORES(env_after);
+    IGNORES(env_after); /* this starts a timer, and gets no bytes of the request */
     PLANTED("etcd/rpc/request.c", "memmem(agent.p, agent.n,", "memmem(agent.p, agent.n + 1,");
     struct rpc_server *server = any_server();
     struct http_request request = any_request();

@@ -1,9 +1,19 @@
-/* The headers Host and Origin, for all inputs. The server allows up to two arbitrary hosts and
+/* The headers Host and Origin, for all inputs. The server allows any number of arbitrary hosts and
  * origins. */
 #include "lib/rpc_http.h"
 
 STUBS(slice_skip, slice_eq_fold);
 
+/* For INDUCTION: select any index, and put an arbitrary string there. */
+static void pick_name(const char *const *names, size_t n, size_t *i)
+{
+    HAVOC(*i);
+    const char *name = any_string(OBJECT_MAX);
+    if (*i < n)
+        ((const char **)names)[*i] = name;
+}
+
+#define LOOP_is_listed_1           INDUCTION(true, pick_name(v, n, &i))
 #define LOOP_access_explain_host_1 INDUCTION(i <= host.n, HAVOC(i), havoc_buf(out))
 
 #include "etcd/rpc/access.c"
@@ -11,10 +21,10 @@ STUBS(slice_skip, slice_eq_fold);
 
 void prove_list(void)
 {
-    UNWIND(is_listed, 3);
     PLANTED("etcd/rpc/access.c", "i < n;", "i <= n;");
-    const char *names[2] = {any_string(OBJECT_MAX), any_string(OBJECT_MAX)};
-    bool listed = is_listed(names, any_up_to(2), any_slice());
+    size_t n = any_up_to(OBJECT_MAX);
+    const char **names = ALLOCATE(n * sizeof(const char *), false);
+    bool listed = is_listed(names, n, any_slice());
     REACH(!listed);
 }
 

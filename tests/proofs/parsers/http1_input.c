@@ -8,8 +8,7 @@
 STUBS(slice_skip);
 /* These functions get no bytes from the peer. */
 IGNORES(log_event, http_conn_timer, http_conn_limited, http_conn_over_budget, http_conn_finish,
-        http_conn_wake, http_conn_pause, http_conn_charge, http_conn_uncharge, http_conn_lose,
-        h1_pending);
+        http_conn_wake, http_conn_pause, http_conn_charge, http_conn_uncharge, h1_pending);
 
 #define LOOP_h1_run_1 INDUCTION(true, havoc_h1(h))
 
@@ -17,6 +16,7 @@ IGNORES(log_event, http_conn_timer, http_conn_limited, http_conn_over_budget, ht
 #include "net/http/h1_client.c"
 
 static struct h1 h1;
+static struct http_stream *client_stream; /* the stream of a client's latest request */
 
 /* ---- The parsers, which http1_head.c and http1_chunks.c prove ---- */
 
@@ -68,7 +68,7 @@ static void run_handler(struct http_stream *s)
     if (any_bool())
         h1_reset(s, HTTP_RESET_CANCEL);
     if (h1.conn->is_client && !h1.stream && any_bool())
-        h1.stream = any_stream(h1.conn);
+        h1.stream = client_stream = any_stream(h1.conn);
 }
 
 struct http_stream *http_stream_new(struct http_conn *c)
@@ -105,6 +105,14 @@ void http_stream_close(struct http_stream *s, enum rc why)
     free(s);
 }
 
+/* The real function closes and frees every stream. Its caller has already cleared h1.stream. */
+void http_conn_lose(struct http_conn *c, enum rc why, const char *text)
+{
+    CHECK(c->is_client && is_string(text));
+    free(client_stream);
+}
+
+/* The real function appends an error response to the output. It gets no bytes from the peer. */
 void h1_queue_refusal(struct h1 *h, struct h1_refusal no)
 {
     CHECK(is_string(no.why));
@@ -123,7 +131,9 @@ bool stub_run_once(struct h1 *h)
 void prove_head(void)
 {
     PLANTED("net/http/h1.c", "in.n >= 2 &&", "in.n >= 1 &&");
+    PLANTED("net/http/h1_client.c", "no.why);\n        return;", "no.why);");
     set_any_h1(&h1);
+    client_stream = h1.stream;
     ASSUME(h1.state == H1_HEAD); /* run_once calls run_head only in this state */
     bool progress = run_head(&h1);
     CHECK(is_h1(&h1));
@@ -134,6 +144,7 @@ void prove_body(void)
 {
     PLANTED("net/http/h1.c", "in->n < max ? in->n : max", "max");
     set_any_h1(&h1);
+    client_stream = h1.stream;
     ASSUME(h1.state == H1_BODY || h1.state == H1_DRAIN); /* as in run_once */
     bool progress = run_body(&h1);
     CHECK(is_h1(&h1));

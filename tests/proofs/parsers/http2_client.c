@@ -10,6 +10,7 @@
 static struct http_stream stream;
 static bool name_is_status;
 
+/* The real function asks nghttp2 for the stream with this ID, which may not exist. */
 struct http_stream *h2_find(struct h2 *h, int32_t id)
 {
     return any_bool() ? &stream : NULL;

@@ -16,18 +16,27 @@ static struct copy {
     size_t n;
 } last_copy;
 
+/* http_stream_respond empties the list, and leaves a dangling pointer in request.headers. */
 static bool is_list(const struct http_stream *s)
 {
     return s->request.header_count <= s->header_cap && s->header_cap <= OBJECT_MAX &&
            can_write(s->headers, s->header_cap * sizeof(*s->headers)) &&
-           s->request.headers == s->headers;
+           (s->request.headers == s->headers || (!s->headers && s->header_cap == 0));
 }
 
-static void set_any_list(struct http_stream *s)
+static void allocate_list(struct http_stream *s)
 {
     s->header_cap = any_up_to(OBJECT_MAX);
     s->request.header_count = any_up_to(s->header_cap);
     s->request.headers = s->headers = ALLOCATE(s->header_cap * sizeof(struct http_header), false);
+}
+
+/* This is the other state that is_list allows: a new list, or one that has been emptied. */
+static void clear_list(struct http_stream *s)
+{
+    s->header_cap = s->request.header_count = 0;
+    s->headers = NULL;
+    HAVOC(s->request.headers);
 }
 
 /* Each destination is a new allocation, whose contents are already arbitrary. */
@@ -42,7 +51,7 @@ void stub_stream_grow_headers(struct http_stream *s)
 {
     CHECK(is_list(s));
     size_t count = s->request.header_count;
-    set_any_list(s);
+    allocate_list(s);
     ASSUME(s->request.header_count == count && count < s->header_cap);
 }
 
@@ -51,7 +60,9 @@ void prove_grow(void)
     STUBS(copy_anything);
     PLANTED("net/http/stream.c", "cap * sizeof(*h)", "cap * sizeof(h)");
     CHECK(is_list(&stream)); /* the list of a new stream */
-    set_any_list(&stream);
+    allocate_list(&stream);
+    if (any_bool())
+        clear_list(&stream);
     size_t count = stream.request.header_count;
     const struct http_header *old = stream.headers;
     stream_grow_headers(&stream);
@@ -61,19 +72,34 @@ void prove_grow(void)
     REACH(count > 0);
 }
 
-void prove_add(void)
+static bool add_any_header(void)
 {
-    STUBS(copy_anything, stream_grow_headers);
-    PLANTED("net/http/stream.c", "arena, name.n + value.n", "arena, name.n");
     HAVOC(conn.limits);
     HAVOC(stream.list_size);
     stream.conn = &conn;
-    set_any_list(&stream);
     size_t count = stream.request.header_count;
     bool added = http_stream_add(&stream, any_slice(), any_slice());
     CHECK(is_list(&stream) && stream.request.header_count == count + added);
     CHECK(!added ||
           (is_slice(stream.headers[count].name) && is_slice(stream.headers[count].value)));
+    return added;
+}
+
+void prove_add(void)
+{
+    STUBS(copy_anything, stream_grow_headers);
+    PLANTED("net/http/stream.c", "arena, name.n + value.n", "arena, name.n");
+    allocate_list(&stream);
+    bool added = add_any_header();
+    REACH(added);
+}
+
+void prove_add_first(void)
+{
+    STUBS(copy_anything, stream_grow_headers);
+    PLANTED("net/http/stream.c", "header_count == s->header_cap", "header_count > s->header_cap");
+    clear_list(&stream);
+    bool added = add_any_header();
     REACH(added);
 }
 

@@ -20,6 +20,7 @@ static struct layer *serve_any(void *arg, const struct http_peer *peer)
     return any_bool() ? &next : NULL;
 }
 
+/* The real function creates the TLS layer, or refuses the connection. It gets no input bytes. */
 struct layer *tls_config_accept(struct tls_config *s, const struct http_peer *peer,
                                 listen_serve_fn *serve, void *arg)
 {

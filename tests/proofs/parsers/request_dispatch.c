@@ -2,8 +2,8 @@
 #include "lib/rpc_http.h"
 
 STUBS(slice_eq_fold);
-/* These functions get the request unchanged. grpc_headers.c, request_path.c, host_origin.c and
- * request_plain.c prove their parsers for all requests. */
+/* These functions get the whole request. request_plain.c proves plain_begin. No proof runs the
+ * other four: grpc_headers.c, request_path.c and host_origin.c prove only their parsers. */
 IGNORES(request_begin, route_refuse, route_bad_path, route_not_found, plain_begin);
 
 #include "etcd/rpc/server.c"
@@ -15,6 +15,7 @@ bool metadata_is_grpc(struct slice content_type)
     return any_bool();
 }
 
+/* The text may quote the request. grpc_metadata.c proves its encoding. */
 void grpc_refuse(struct http_stream *stream, unsigned http_status, enum grpc_code code,
                  const char *text, const char *explain)
 {
@@ -43,13 +44,14 @@ const struct rpc_route *route_find(const struct rpc_server *s, struct slice path
     return any_bool() ? &route : NULL;
 }
 
-/* gateway.c proves the next two functions, also for an empty path. */
+/* No proof runs the real function. It only calls path_behind_version, which gateway.c proves. */
 bool gateway_owns(const struct rpc_server *s, const struct http_request *request)
 {
     CHECK(is_slice(request->path));
     return any_bool();
 }
 
+/* gateway.c proves the real function, also for an empty path. */
 struct exchange *gateway_begin(struct rpc_server *s, struct http_stream *stream,
                                const struct http_request *request)
 {

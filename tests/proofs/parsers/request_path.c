@@ -15,7 +15,9 @@ STUBS(slice_skip, slice_eq_fold, route_respond);
 
 #include "etcd/rpc/route.c"
 
-/* Sending a response only copies its parts. */
+/* This stub checks that the reply is readable. No proof runs the real function, which also reads
+ * Origin and Accept-Encoding, and may compress the body. host_origin.c and gzip.c prove the parsers
+ * of these two headers, access_headers and gzip_is_accepted. */
 void stub_route_respond(const struct rpc_server *s, struct http_stream *stream,
                         const struct http_request *request, struct rpc_http_reply *reply)
 {

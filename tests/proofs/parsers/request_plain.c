@@ -15,6 +15,7 @@ bool stub_allows(const char *methods, struct slice method)
     return any_bool();
 }
 
+/* The real function also sends an error response, whose text does not come from the request. */
 void stub_reject_request(struct plain *p, unsigned status, const char *text, const char *allow)
 {
     p->served = true;

@@ -117,6 +117,8 @@ void prove_run(void)
     struct h1_socket socket;
     set_any_h1(&h1);
     h1.socket = &socket;
+    /* run_once calls h1_socket_run only in this state. prove_handshake establishes is_socket, and
+     * this proof shows that each call preserves it. */
     ASSUME(h1.state == H1_SOCKET && is_socket(&h1));
     bool progress = h1_socket_run(&h1);
     CHECK(is_h1(&h1) && is_socket(&h1) && (last_step != WS_STEP_BAD || h1.state == H1_DEAD));
