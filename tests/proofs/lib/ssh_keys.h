@@ -63,6 +63,16 @@ static enum rc any_error(struct err *err)
     return rc;
 }
 
+/* Unlike the model, this stores the code, so that a proof can check what any_error assumes. */
+enum rc stub_err_set(struct err *err, enum rc rc, const char *fmt, ...)
+{
+    CHECK(rc != RC_OK);
+    CHECK_FORMAT(fmt);
+    if (err && err->rc == RC_OK)
+        err->rc = rc;
+    return rc;
+}
+
 /* ---- ssh/proto/key.h ---- */
 
 const struct ssh_key_type *stub_ssh_key_type_find(struct slice name, bool certified)

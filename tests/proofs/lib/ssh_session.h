@@ -19,6 +19,7 @@ static void havoc_session(struct ssh_session *s, const struct ssh_role *role)
     s->role = role;
 }
 
+/* The real function formats the reason into a buffer of fixed size, and ends the session. */
 enum rc stub_ssh_fail(struct ssh_session *s, enum rc rc, enum ssh_reason reason, const char *fmt,
                       ...)
 {
@@ -40,6 +41,7 @@ static void check_fields(const char *form, va_list fields)
     }
 }
 
+/* The real function only appends the fields to the buffer, which may move. */
 void stub_ssh_pack(struct buf *out, const char *form, ...)
 {
     va_list fields;
@@ -72,11 +74,13 @@ const char *stub_ssh_escape_text(struct slice text, char out[SSH_TEXT_MAX])
     return out;
 }
 
+/* The clock may show any time. */
 uint64_t stub_env_now_ns(const struct env *env)
 {
     return ANY(uint64_t);
 }
 
+/* A timer fires only after the current call has returned to the event loop. */
 void stub_env_after(struct env *env, struct timer *t, uint64_t delay_ns)
 {
 }

@@ -51,7 +51,9 @@ static void set_any_record(ns_rr *rr)
 /* The real function also advances a cursor in *m, which only libresolv uses. */
 int ns_parserr(ns_msg *m, ns_sect section, int i, ns_rr *rr)
 {
-    CHECK(i >= 0 && i < ns_msg_count(*m, section));
+    CHECK(i >= 0);
+    if (i >= ns_msg_count(*m, section))
+        return -1;
     set_any_record(rr);
     return any_bool() ? 0 : -1;
 }

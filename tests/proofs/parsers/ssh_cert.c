@@ -6,8 +6,8 @@ STUBS(ssh_rd_string, ssh_key_type_find, ssh_key_parse, ssh_key_load, ssh_verify,
 UNWIND(read_key, 4);
 
 #define LOOP_is_list_1             INDUCTION(true, havoc_rd(&r))
-#define LOOP_check_options_1       INDUCTION(true, havoc_payload_rd(&r))
-#define LOOP_check_options_2       INDUCTION(true, havoc_rd(&later))
+#define LOOP_check_options_1       INDUCTION(true, havoc_payload_rd(&r), HAVOC(err->rc))
+#define LOOP_check_options_2       INDUCTION(true, havoc_rd(&later), HAVOC(err->rc))
 #define LOOP_ssh_cert_check_form_1 INDUCTION(true, havoc_rd(&r), HAVOC(zero), HAVOC(principals))
 #define LOOP_ssh_cert_check_1      INDUCTION(true, havoc_rd(&r), HAVOC(named))
 
@@ -23,7 +23,7 @@ enum rc stub_check_options(struct slice list, struct slice flags, struct slice o
                            struct err *err)
 {
     CHECK(is_payload(list) && is_slice(flags) && is_slice(once));
-    return ANY(enum rc);
+    return any_bool() ? RC_OK : any_error(err);
 }
 
 void prove_list(void)
@@ -36,49 +36,60 @@ void prove_list(void)
 /* ssh_cert_signer.c proves that the signer is a part of the blob. */
 void prove_parse(void)
 {
-    STUBS(is_list);
+    STUBS(is_list, err_set);
     PLANTED("ssh/proto/cert.c", "key.type && i < key", "i < key");
     struct ssh_cert cert;
-    enum rc rc = ssh_cert_parse(any_payload(), &cert, NULL);
+    struct err err = {0};
+    enum rc rc = ssh_cert_parse(any_payload(), &cert, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
     CHECK(rc != RC_OK || is_cert(&cert));
     REACH(rc == RC_OK);
 }
 
 void prove_read(void)
 {
-    STUBS(ssh_cert_parse, slice_skip);
+    STUBS(ssh_cert_parse, slice_skip, err_set);
     PLANTED("ssh/proto/cert.c", "+ cert.signer.n}", "+ cert.signer.n + 4}");
     struct slice blob = any_payload();
     struct ssh_cert cert = {0};
-    enum rc rc = ssh_cert_read(blob, &cert, NULL);
+    struct err err = {0};
+    enum rc rc = ssh_cert_read(blob, &cert, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
     CHECK(rc == RC_OK ? is_cert(&cert) && is_part_of(cert.signer, blob) : !cert.key.type);
     REACH(rc == RC_OK);
 }
 
 void prove_claimed(void)
 {
-    STUBS(ssh_cert_parse);
+    STUBS(ssh_cert_parse, err_set);
     PLANTED("ssh/proto/cert.c", "ssh_rd_string(&(struct rd){.in = blob})", "slice_skip(blob, 4)");
     struct ssh_key key;
-    enum rc rc = ssh_key_claimed(any_payload(), &key, NULL);
+    struct err err = {0};
+    enum rc rc = ssh_key_claimed(any_payload(), &key, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
     CHECK(rc != RC_OK || is_key(&key));
     REACH(rc == RC_OK);
 }
 
 void prove_options(void)
 {
+    STUBS(err_set);
     PLANTED("ssh/proto/cert.c", "data)\", (int)name.n", "data)\", (int)data.n");
-    bool accepted = check_options(any_payload(), any_slice(), any_slice(), NULL) == RC_OK;
-    REACH(accepted);
+    struct err err = {0};
+    enum rc rc = check_options(any_payload(), any_slice(), any_slice(), &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
+    REACH(rc == RC_OK);
 }
 
 void prove_form(void)
 {
-    STUBS(check_options);
+    STUBS(check_options, err_set);
     PLANTED("ssh/proto/cert.c", "slice_has_byte(cert->id, '\\0')", "!cert->id.p[0]");
     struct ssh_cert cert = any_cert();
-    bool accepted = ssh_cert_check_form(&cert, NULL) == RC_OK;
-    REACH(accepted);
+    struct err err = {0};
+    enum rc rc = ssh_cert_check_form(&cert, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
+    REACH(rc == RC_OK);
 }
 
 void prove_check(void)

@@ -5,6 +5,7 @@
 STUBS(slice_skip, ssh_rd_string, ssh_names_next, ssh_names_have, ssh_algorithms_agree,
       ssh_algorithm_fits, ssh_algorithm_plain, ssh_key_claimed, ssh_key_bits, ssh_verify,
       ssh_signature_is_by);
+/* These send our queued messages, free our own key and create a digest. None gets peer bytes. */
 IGNORES(ssh_flush, ssh_kex_free, digest_begin);
 
 #include "ssh/proto/exchange.c"
@@ -73,6 +74,9 @@ static struct ssh_session *any_session(bool is_server)
     s.facts.version = any_string(SSH_VERSION_MAX);
     s.offer = any_buf();
     s.proof = any_buf();
+    /* ssh_packet.c proves that `in` holds no partial packet after it has returned a payload. Only
+     * ssh_packet_open fills this buffer, so `out` never holds one. */
+    s.in.partial = s.out.partial = (struct buf){0};
     s.exchange = x;
     x->kexinit = any_buf();
     x->hashed = any_buf();
@@ -83,7 +87,11 @@ static struct ssh_session *any_session(bool is_server)
     return &s;
 }
 
-/* ---- Other modules; ssh_kex.c and ssh_packet.c prove their parts ---- */
+/* ---- Other modules ---- */
+
+/* ssh_kex.c proves ssh_kex_answer and ssh_kex_finish, and ssh_packet.c the choice of the cipher.
+ * ssh_kex_begin and ssh_kex_derive have no proof, because they parse nothing: the first creates our
+ * own key, and the second hashes the shared secret. */
 
 struct ssh_kex *ssh_kex_begin(const char *method, struct buf *share)
 {
@@ -129,7 +137,7 @@ bool ssh_cipher_needs_mac(const char *cipher)
 void ssh_packets_key(struct ssh_packets *p, const char *cipher, const char *mac,
                      const struct ssh_keys *keys, bool sending)
 {
-    CHECK(is_cipher_and_mac(cipher, mac));
+    CHECK(is_cipher_and_mac(cipher, mac) && p->partial.n == 0);
 }
 
 void digest_add(struct digest *d, struct slice in)
@@ -220,6 +228,7 @@ void prove_share(void)
     ASSUME(s->exchange->step == AWAIT_SHARE); /* see stub_take_share */
     enum rc rc = take_share(s, &(struct rd){any_payload(), any_bool()});
     CHECK(is_session(s));
+    CHECK(rc != RC_OK || !is_first(s) || (is_slice(s->facts.id) && s->facts.id.n == SSH_HASH_LEN));
     REACH(rc == RC_OK && s->exchange->step == AWAIT_NEWKEYS);
 }
 
@@ -262,6 +271,7 @@ void prove_handle(void)
     if (any_bool())
         s->exchange = NULL;
     ASSUME(s->facts.exchanges < UINT64_MAX); /* no session lasts for 2^64 exchanges */
+    (void)exchange_wants(s, ANY(unsigned));
     enum rc rc = exchange_handle(s, any_payload());
     CHECK(is_session(s));
     REACH(rc == RC_OK && !s->exchange);

@@ -9,8 +9,21 @@ STUBS(ssh_rd_string);
 
 /* ---- OpenSSL ---- */
 
+/* These get only OpenSSL's own objects, and no bytes of the key. */
 IGNORES(OSSL_PARAM_BLD_new, OSSL_PARAM_BLD_free, BN_free, ERR_clear_error, EVP_PKEY_get_bits,
-        EVP_PKEY_free, pki_key_check_type);
+        EVP_PKEY_free);
+
+/* The real function asks whether OpenSSL provides the algorithm, and fails only through err_set. */
+enum rc pki_key_check_type(enum pki_key_type type, struct err *err)
+{
+    return any_bool() ? RC_OK : any_error(err);
+}
+
+void digest_sha256(struct slice in, uint8_t out[DIGEST_SHA256_LEN])
+{
+    CHECK(is_slice(in));
+    overwrite(out, DIGEST_SHA256_LEN);
+}
 
 int OSSL_PARAM_BLD_push_utf8_string(OSSL_PARAM_BLD *of, const char *name, const char *s, size_t n)
 {
@@ -58,11 +71,13 @@ void prove_type(void)
 
 void prove_parse(void)
 {
-    STUBS(ssh_key_type_find);
+    STUBS(ssh_key_type_find, err_set);
     UNWIND(ssh_key_parse, 4);
     PLANTED("ssh/proto/key.c", "name.n < 64 ? name.n : 64", "64");
     struct ssh_key key;
-    enum rc rc = ssh_key_parse(any_slice(), &key, NULL);
+    struct err err = {0};
+    enum rc rc = ssh_key_parse(any_slice(), &key, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
     CHECK(rc != RC_OK || is_key(&key));
     REACH(rc == RC_OK);
 }
@@ -78,12 +93,36 @@ void prove_bits(void)
 
 void prove_load(void)
 {
-    STUBS(ssh_key_bits);
+    STUBS(ssh_key_bits, err_set);
     PLANTED("ssh/proto/key.c", "number.n > 1 && ", "");
     struct ssh_key key = any_key();
     struct pki_key *loaded = NULL;
-    enum rc rc = ssh_key_load(&key, &loaded, NULL);
+    struct err err = {0};
+    enum rc rc = ssh_key_load(&key, &loaded, &err);
+    CHECK(rc == RC_OK || err.rc != RC_OK);
     CHECK((rc == RC_OK) == (loaded != NULL));
     REACH(rc == RC_OK && key.type->kind == PKI_RSA);
     REACH(rc == RC_OK && key.type->kind == PKI_ECDSA);
+}
+
+/* The fingerprint's base64 text has no terminator, so all of the "%.43s" must be readable. */
+int stub_snprintf(char *out, size_t size, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    CHECK(can_read(va_arg(args, const char *), 43));
+    va_end(args);
+    return print_anything(out, size);
+}
+
+void prove_fingerprint(void)
+{
+    STUBS(snprintf);
+    PLANTED("ssh/proto/key.c", "slice_of(hash, sizeof(hash))", "slice_of(hash, DIGEST_SHA1_LEN)");
+    struct ssh_key key = any_key();
+    char text[SSH_FINGERPRINT_MAX];
+    const char *fingerprint = ssh_key_fingerprint(&key, text);
+    const char *label = ssh_key_label(&key);
+    CHECK(is_string(fingerprint) && is_string(label));
+    REACH(key.fields.n > 0);
 }

@@ -81,7 +81,8 @@ void prove_message(void)
     REACH(rc == RC_OK && server->first.n == SSH_PACKET_MAX);
 }
 
-/* The application calls ssh_server_continue only to answer the `user` callback. */
+/* The application calls ssh_server_continue only to answer the `user` callback. The session may
+ * have ended while it waited for that answer. */
 void prove_first_request(void)
 {
     STUBS(take_key, refuse_because);
@@ -89,6 +90,8 @@ void prove_first_request(void)
             "buf_fini(&server_of(s)->first);\n    if");
     struct ssh_server *server = any_server();
     ASSUME(server->user && server->session.asking);
+    if (any_bool())
+        server->session.phase = any_bool() ? PHASE_ENDING : PHASE_CLOSED;
     ssh_server_continue(&server->session, ANY(unsigned));
     CHECK(is_server(server));
     REACH(server->session.phase == PHASE_LOGIN);

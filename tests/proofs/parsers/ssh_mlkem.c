@@ -32,6 +32,7 @@ static uint8_t *encoded; /* the bytes that decode reads, or that encode writes *
 
 #include "ssh/proto/mlkem.c"
 
+/* These have no arguments, and only select the algorithm for stub_hash. */
 IGNORES(EVP_shake128, EVP_shake256, EVP_sha3_256, EVP_sha3_512);
 
 /* In the functions that call these stubs, no index and no branch depends on the bytes that the

@@ -3,6 +3,8 @@
 #include "lib/ssh_session.h"
 
 STUBS(slice_skip, ssh_rd_string);
+/* These get no bytes of the input. They limit the CPU time, and start rekeying and keepalives.
+ * exchange_wants gets only the message type, and ssh_exchange.c proves it. */
 IGNORES(share_allows, share_charge, exchange_wants, exchange_if_due, ssh_session_keep_alive);
 
 /* A bare session has no role, and skips the key exchange and the login. */
@@ -39,6 +41,8 @@ enum rc exchange_handle(struct ssh_session *s, struct slice payload)
     return any_effect(s);
 }
 
+/* ssh_login.c proves the server's handle_message. The client's has no proof, because it runs only
+ * after the server has signed with a host key that the client trusts. */
 static enum rc handle_login(struct ssh_session *s, unsigned type, struct rd *r)
 {
     CHECK((s->phase == PHASE_SERVICE || s->phase == PHASE_LOGIN) && is_payload(r->in));

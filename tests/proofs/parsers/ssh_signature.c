@@ -8,6 +8,7 @@ UNWIND(as_token_signs, 4);
 
 /* ---- OpenSSL ---- */
 
+/* These get only OpenSSL's own objects or a parsed key, and no bytes of the signature. */
 IGNORES(ECDSA_SIG_new, ECDSA_SIG_set0, ECDSA_SIG_free, EVP_MD_CTX_new, EVP_MD_CTX_free,
         EVP_DigestVerifyInit_ex, ERR_clear_error, pki_key_bits, ssh_key_is_on_token);
 
