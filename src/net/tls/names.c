@@ -60,13 +60,15 @@ void tls_peer_sans(const struct tls_peer *peer, struct tls_sans *out)
         int type;
         char ip[IP_TEXT_MAX];
         const ASN1_STRING *s = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+        if (type != GEN_DNS && type != GEN_IPADD)
+            continue; /* the value need not be an ASN1_STRING */
         const unsigned char *p = ASN1_STRING_get0_data(s);
         int n = ASN1_STRING_length(s);
         if (type == GEN_DNS && strnlen((const char *)p, (size_t)n) == (size_t)n)
             add(&out->dns, &out->dns_n, mem_printf("%.*s", n, (const char *)p));
         else if (type == GEN_IPADD && ip_write(slice_of(p, (size_t)n), ip))
             add(&out->ip, &out->ip_n, mem_strdup(ip));
-        else if (type == GEN_DNS || type == GEN_IPADD)
+        else
             /* Malformed entry: add a placeholder that matches no host. */
             add(&out->dns, &out->dns_n, mem_strdup("*malformed*"));
     }

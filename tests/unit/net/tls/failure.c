@@ -132,6 +132,23 @@ static void odd_certificates_are_shown(void **state)
     X509_free(x);
 }
 
+/* These values are not strings, and must not be read as strings. */
+static void other_kinds_of_name_are_skipped(void **state)
+{
+    (void)state;
+    struct tls_cert_info shown;
+    X509 *x = X509_new();
+    X509_EXTENSION *names = X509V3_EXT_nconf(
+        NULL, NULL, "subjectAltName", "RID:1.2.3,DNS:a.example,otherName:1.2.4;UTF8:b,IP:10.0.0.1");
+    assert_int_equal(X509_add_ext(x, names, -1), 1);
+    X509_gmtime_adj(X509_getm_notBefore(x), 0);
+    X509_gmtime_adj(X509_getm_notAfter(x), 0);
+    failure_show(x, &shown);
+    assert_string_equal(shown.hosts, "a.example 10.0.0.1");
+    X509_EXTENSION_free(names);
+    X509_free(x);
+}
+
 static void a_missing_certificate_is_told(void **state)
 {
     (void)state;
@@ -180,9 +197,12 @@ static void who_stalls_is_cut_off(void **state)
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(plaintext_is_told_apart),        T(who_hangs_up_is_gone),
-        T(versions_and_ciphers_are_named), T(odd_certificates_are_shown),
-        T(a_missing_certificate_is_told),  T(who_stalls_is_cut_off)};
+    const struct CMUnitTest tests[] = {T(plaintext_is_told_apart),
+                                       T(who_hangs_up_is_gone),
+                                       T(versions_and_ciphers_are_named),
+                                       T(odd_certificates_are_shown),
+                                       T(other_kinds_of_name_are_skipped),
+                                       T(a_missing_certificate_is_told),
+                                       T(who_stalls_is_cut_off)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
