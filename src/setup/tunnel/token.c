@@ -69,6 +69,7 @@ enum rc tunnel_token_parse(struct slice text, struct arena *arena, struct tunnel
     enum rc rc = token_unwrap(text, TUNNEL_TOKEN_VERSION, &body, err);
     if (rc != RC_OK)
         return rc;
+    secret_buf_reserve(&body, TOKEN_SEED_BYTES); /* the seed is decoded there, only to check it */
     /* With inner_port, a token would choose a local port to expose. */
     if (!tunnel_token_read_json(slice_before(buf_slice(&body), '\0'), arena, out) ||
         (*out->enrolled ? *out->cluster || *out->seed
