@@ -32,7 +32,7 @@ quiet = $$(test ! -t 1 && ninja --quiet --version >/dev/null 2>&1 && echo --quie
 ninja = ninja -C build -n $(1) | grep -q 'no work to do' || \
 	{ echo "Compiling $(or $(2),$(1)) ..." >&2; ninja -C build $(quiet) $(1); }
 
-.PHONY: build run quick test test-clients test-deb test-bare bench check fuzz soak install uninstall \
+.PHONY: build run quick test test-clients test-deb test-bare bench check fuzz proofs soak install uninstall \
 	deb dist test-dist test-kubernetes setup unsetup format clean help
 
 build: setup ## install missing build dependencies and build build/moat
@@ -77,6 +77,10 @@ check: build ## run format, lint, compiler, sanitizer and short fuzzing checks: 
 fuzz: packages := check
 fuzz: setup ## fuzz each target for FUZZ_SECONDS (60)
 	@FUZZ_SECONDS=$${FUZZ_SECONDS:-60} tools/fuzz $(ONLY)
+
+proofs: packages := proofs
+proofs: setup ## prove with CBMC that the parsers are memory-safe; requires root: make proofs ONLY='scan rd'
+	@tests/proofs/run $(ONLY)
 
 soak: packages := check
 soak: setup ## run or continue the long tests, five hours or more; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds

@@ -22,6 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     answer->n = size < DNS_ANSWER_MAX ? size : DNS_ANSWER_MAX;
     if (answer->n)
         memcpy(answer->bytes, data, answer->n);
+    else
+        answer->why = DNS_NO_SUCH_HOST;
     const char *why = srv_read(answer, &all, &n);
     must(why || n > 0);
     if (!why)

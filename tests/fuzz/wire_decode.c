@@ -40,6 +40,16 @@ static void check_again(const struct wire_message *m, const void *msg)
     arena_fini(&a);
 }
 
+/* Short inputs never reach the usual limits. Lower limits may only refuse more messages. */
+static void check_low_limits(const struct wire_message *m, struct slice in, enum rc want)
+{
+    const struct wire_limits limits = {.depth_max = 1 + in.n % 3, .memory_max = in.n * 13 % 400};
+    struct arena a = {0};
+    enum rc rc = wire_decode_limited(m, in, &limits, &a, arena_zalloc(&a, m->size));
+    must(rc == want || rc == RC_LIMIT);
+    arena_fini(&a);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
@@ -54,6 +64,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* Blocks double, and what the end of one cannot hold is lost. */
     must(a.total <= 4 * (WIRE_MEMORY_BASE + in.n * WIRE_MEMORY_PER_BYTE));
     check_by_hand(m, in, rc);
+    check_low_limits(m, in, rc);
     if (rc == RC_OK)
         check_again(m, msg);
     arena_fini(&a);

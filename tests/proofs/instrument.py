@@ -63,6 +63,8 @@ def mark_indexes(source: str) -> str:
     for found in re.finditer(r"(?<=[\w\]])\[(?!0?\])", code):
         start = found.start()
         while re.match(r"[\w.)\]]", code[start - 1]) or code.endswith("->", 0, start):
+            if code[start - 1] == ")" and code[start].isalpha():
+                break  # a cast
             start = matching(code, start - 1, -1) if code[start - 1] in ")]" else start - 1
             start -= code[start] == ">"
         array = code[start:found.start()]

@@ -16,17 +16,17 @@ import time
 from pathlib import Path
 
 from frames import Execution, read_execution
+from front_door import HERE, read_parsers
 from instrument import ProofError, mark_indexes, mark_loop, plant_bug
 
-HERE = Path("tests/proofs")
 MEMORY_MAX = 8 << 30
 UNWIND_DEFAULT = 16
 FAILURES_SHOWN = 12
 CBMC_VERIFIED, CBMC_FAILED = 0, 10
 COMPILER_OPTIONS = ["-D_GNU_SOURCE", '-DMOAT_VERSION="0"', "-Isrc", f"-I{HERE}"]
 # CBMC's standard checks are on: bounds, pointers, signed overflow, shifts and division by zero.
-CBMC_OPTIONS = ["--pointer-overflow-check", "--unwinding-assertions", "--unwind", str(UNWIND_DEFAULT),
-                "--no-malloc-may-fail", "--object-bits", "12"]
+CBMC_OPTIONS = ["--pointer-overflow-check", "--unwind", str(UNWIND_DEFAULT), "--no-malloc-may-fail",
+                "--object-bits", "12"]
 
 PROOF = re.compile(r"^void prove_(\w+)\(void\)\n.*?^\}", re.M | re.S)
 DIRECTIVE = re.compile(r'\b(STUBS|IGNORES|UNWIND|NO_WRAP_EXCEPT|CADICAL|PLANTED)\(((?:"(?:\\.|[^"\\])*"|[^")])*)\)')
@@ -166,13 +166,18 @@ class Attempt:
         return read_execution(self.call("cbmc", self.program, *self.options, "--no-standard-checks",
                                         "--show-vcc", "--property", "run_proof.assertion.1"))
 
-    def verify(self, *more: str) -> list[Result]:
-        options = ["--slice-formula", "--drop-unused-functions", *self.options, *more]
-        if self.proof.arguments("NO_WRAP_EXCEPT"):
-            options.append("--unsigned-overflow-check")
-        if self.proof.arguments("CADICAL"):
-            options += ["--external-sat-solver", "cadical"]
-        output = self.call("cbmc", self.program, *options, statuses=(CBMC_VERIFIED, CBMC_FAILED))
+    def solve(self, *options: str) -> str:
+        solver = ["--external-sat-solver", "cadical"] if self.proof.arguments("CADICAL") else []
+        return self.call("cbmc", self.program, "--slice-formula", "--drop-unused-functions", *self.options,
+                         *solver, *options, statuses=(CBMC_VERIFIED, CBMC_FAILED))
+
+    def finds_fault(self) -> bool:
+        """A loop that merely needs more unrolling does not count as a fault here."""
+        return "\nVERIFICATION FAILED" in self.solve("--stop-on-fail", "--no-unwinding-assertions")
+
+    def verify(self, *options: str) -> list[Result]:
+        wrapping = ["--unsigned-overflow-check"] if self.proof.arguments("NO_WRAP_EXCEPT") else []
+        output = self.solve("--unwinding-assertions", *wrapping, *options)
         results = []
         file = function = ""
         for line in output.splitlines():
@@ -180,6 +185,8 @@ class Attempt:
                 file, function = heading[1], heading[2]
             elif found := RESULT.match(line):
                 results.append(Result(found[1], function, file, int(found[2] or 0), found[3], found[4]))
+        if not re.search(rf"^\*\* \d+ of {len(results)} failed", output, re.M):
+            raise ProofError(f"cannot read CBMC's results in {self.work}/log")
         may_wrap = self.proof.words("NO_WRAP_EXCEPT")
         return [result for result in results
                 if result.function != "run_proof" and
@@ -191,7 +198,10 @@ def check_correct_code(proof: Proof, seconds: int, trace: str | None) -> Executi
     execution = attempt.execute()
     if execution.uncovered:
         raise ProofError("\n".join(sorted(execution.uncovered)[:FAILURES_SHOWN]))
-    results = attempt.verify(*(["--trace", "--property", trace] if trace else []))
+    if trace:
+        attempt.verify("--trace", "--property", trace)
+        raise ProofError(f"only {trace} was checked; the trace is in {attempt.work}/log")
+    results = attempt.verify()
     goals = [result for result in results if result.text.startswith("reach: ")]
     own_goals = [goal for goal in goals if goal.function == f"prove_{proof.function}"]
     problems = [f"{result.place}: {result.text} [{result.name}]"
@@ -213,10 +223,7 @@ def check_planted_bugs(proof: Proof, seconds: int) -> None:
     if not proof.bugs():
         raise ProofError("the proof has no PLANTED bug")
     for bug in proof.bugs():
-        results = Attempt(proof, seconds, bug).verify()
-        # A missing model or too low a bound would be reported for any bug.
-        if not any(result.status == "FAILURE" and not re.search(r"\.(unwind|no-body|recursion)\b", result.name)
-                   for result in results):
+        if not Attempt(proof, seconds, bug).finds_fault():
             raise ProofError(f'the proof does not find the planted bug "{bug[2]}" in src/{bug[0]}')
 
 
@@ -232,6 +239,19 @@ def check(proof: Proof, options: argparse.Namespace) -> Execution | None:
         return None
     print(f"proved  {proof.name}, {time.monotonic() - begun:.0f} s")
     return execution
+
+
+def check_list(executed: dict[str, set[str]]) -> list[bool]:
+    """Check that each parser's proofs have run all of its functions, and not only stubs for them."""
+    verdicts = []
+    for parser in read_parsers():
+        if all(name in executed for name in parser.proofs):
+            missing = [function for functions in parser.functions.values() for function in functions
+                       if not any(function in executed[name] for name in parser.proofs)]
+            verdicts.append(not missing)
+            if missing:
+                report_failure(parser.name, ProofError(f"no proof has run {', '.join(missing)}"))
+    return verdicts
 
 
 def report_failure(name: str, error: ProofError) -> None:
@@ -268,9 +288,13 @@ def main() -> int:
     proofs = [proof for proof in proofs if not stems or {proof.name, proof.file.stem} & set(options.names)]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         executions = list(pool.map(lambda proof: check(proof, options), proofs))
-    passed = len(executions) - executions.count(None)
-    failed += executions.count(None)
-    print(f"{passed} passed, {failed} failed")
+    executed: dict[str, set[str]] = {}
+    for proof, execution in zip(proofs, executions):
+        if execution and (not stems or proof.file.stem in options.names):
+            executed.setdefault(proof.file.stem, set()).update(execution.functions - set(proof.words("IGNORES")))
+    verdicts = [execution is not None for execution in executions] + check_list(executed)
+    failed += verdicts.count(False)
+    print(f"{verdicts.count(True)} passed, {failed} failed")
     return 1 if failed else 0
 
 

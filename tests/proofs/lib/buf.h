@@ -1,7 +1,7 @@
 /* buf - a model of core/base/buf.h, wr.h and secret.h, in which a buffer's contents are arbitrary.
  *
  * A buffer may have no spare byte, and is freed and replaced when it grows. An access beyond the
- * reserved room, or through a pointer from before the growth, therefore fails.
+ * reserved room therefore fails. The use of a stale pointer is found only in simple cases.
  *
  * primitives/buf.c proves that the real functions do what the model assumes. */
 #ifndef PROOFS_LIB_BUF_H
@@ -101,6 +101,7 @@ void secret_buf_fini(struct buf *b)
     buf_fini(b);
 }
 
+/* The model does not write, because moat wipes only what it does not use again. */
 void secret_wipe(void *p, size_t n)
 {
     CHECK(can_write(p, n));

@@ -45,7 +45,7 @@
 /* Require that some input gets here with a true condition. This exposes contradictory assumptions,
  * under which every other check would pass. */
 #ifdef WITH_PLANTED_BUG
-#    define REACH(condition) ((void)0)
+#    define REACH(condition) ((void)(condition))
 #else
 #    define REACH(condition) __CPROVER_assert(!(condition), "reach: " #    condition)
 #endif

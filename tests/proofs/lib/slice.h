@@ -2,7 +2,8 @@
  *
  * A stub returns a new object instead of a pointer into its argument. Every slice is then exactly
  * as large as its object, so that any access outside the slice fails, and the solver need not add
- * offsets. The stubs forget the contents, which can only make a proof fail.
+ * offsets. The stubs forget the contents, and also the slice's owner: the new object stays
+ * valid when the owner is freed, so the proofs say nothing about lifetimes.
  *
  * primitives/slice.c proves that the real functions do what the stubs assume. */
 #ifndef PROOFS_LIB_SLICE_H

@@ -5,15 +5,6 @@
 
 STUBS(slice_skip, slice_eq_fold);
 
-/* In "(size_t)out->p[1]", the first argument includes the cast, so it must stay unparenthesized. */
-#undef INDEX
-#define INDEX(member, i)                                                                           \
-    ({                                                                                             \
-        size_t used = (i);                                                                         \
-        CHECK(sizeof(member) == sizeof(void *) || used < sizeof(member) / sizeof(member[0]));      \
-        used;                                                                                      \
-    })
-
 /* An arbitrary index. What is proved for this character of a text holds for all of them. */
 static size_t chosen;
 

@@ -75,10 +75,6 @@ static unsigned depth_before;
     INDUCTION(has_advanced(&start, &d->lex) && d->out->n >= output_before, HAVOC_DECODER(d),       \
               HAVOC_ARRAY(seen_and_set), first = any_bool())
 
-/* INDEX does not compile after a cast. This source indexes only members that are pointers. */
-#undef INDEX
-#define INDEX(member, i) (i)
-
 #include "wire/json_decode.c"
 
 static bool is_decoder(const struct decoder *d)

@@ -55,6 +55,18 @@ void prove_group(void)
     REACH(rc == RC_LIMIT);
 }
 
+void prove_skip(void)
+{
+    STUBS(scan_varint_long, skip_group);
+    PLANTED("wire/scan.c", "if (n > in->n)", "if ((uint32_t)n > in->n)");
+    struct slice in = any_slice();
+    size_t before = in.n;
+    uint32_t tag = ANY(uint32_t);
+    enum rc rc = scan_skip(&in, tag);
+    CHECK(is_slice(in) && in.n <= before);
+    REACH(rc == RC_OK && (tag & 7) == SCAN_BYTES && before - in.n > UINT32_MAX);
+}
+
 void prove_next(void)
 {
     STUBS(scan_varint_long, skip_group);

@@ -1,4 +1,4 @@
-/* The table-driven protobuf decoder, for input of any size, but only for a message with one field.
+/* The table-driven protobuf decoder, for input of any size, but only with one repeated field.
  *
  * The decoder reads a message twice: first to count the elements of each repeated field, and then
  * to store them. These proofs show that both passes agree. They do not show that the fields of a
