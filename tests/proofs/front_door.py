@@ -7,9 +7,10 @@ import ast
 import dataclasses
 import re
 import sys
-import tomllib
 from collections.abc import Iterator
 from pathlib import Path
+
+import tomllib
 
 from instrument import ProofError, find_function, plant_bug, without_texts
 
@@ -69,10 +70,10 @@ def problems() -> Iterator[str]:
         yield from missing_parts(parser)
         if f"\n{parser.row}" not in manual:
             yield f'{MANUAL}: the table of proofs needs a row that begins with "{parser.row}"'
-    proved = sum(not parser.bound for parser in parsers)
+    claim = f"{sum(not parser.bound for parser in parsers)} of the {len(parsers)} parsers"
     for page in (MANUAL, Path("README.md"), Path("SECURITY.md")):
-        if f"{proved} of the {len(parsers)} parsers" not in " ".join(page.read_text(encoding="utf-8").split()):
-            yield f'{page}: the page must say "{proved} of the {len(parsers)} parsers", as {LIST} does'
+        if claim not in " ".join(page.read_text(encoding="utf-8").split()):
+            yield f'{page}: the page must say "{claim}", to agree with {LIST}'
     listed = {name for parser in parsers for name in parser.proofs}
     for file in sorted(HERE.glob("*/*.c")):
         yield from outdated_bugs(file)

@@ -29,7 +29,8 @@ CBMC_OPTIONS = ["--pointer-overflow-check", "--unwind", str(UNWIND_DEFAULT), "--
                 "--object-bits", "12"]
 
 PROOF = re.compile(r"^void prove_(\w+)\(void\)\n.*?^\}", re.M | re.S)
-DIRECTIVE = re.compile(r'\b(STUBS|IGNORES|UNWIND|NO_WRAP_EXCEPT|CADICAL|PLANTED)\(((?:"(?:\\.|[^"\\])*"|[^")])*)\)')
+DIRECTIVE = re.compile(r'\b(STUBS|IGNORES|UNWIND|NO_WRAP_EXCEPT|CADICAL|PLANTED)'
+                       r'\(((?:"(?:\\.|[^"\\])*"|[^")])*)\)')
 RESULT = re.compile(r"^\[(\S+)\] (?:file \S+ )?(?:line (\d+) )?(.*): (SUCCESS|FAILURE|UNKNOWN|ERROR)$")
 HEADING = re.compile(r"^(\S+) function (\S+)$")
 
@@ -80,7 +81,8 @@ def read_proofs(file: Path) -> list[Proof]:
     if done.returncode != 0:
         raise ProofError(done.stderr.strip())
     sources = sorted(set(re.findall(r'^# \d+ "src/(.*?)"', done.stdout, re.M)))
-    loops = [(name, int(number)) for name, number in re.findall(r"^#define LOOP_(\w+)_(\d+) ", done.stdout, re.M)]
+    loops = [(name, int(number))
+             for name, number in re.findall(r"^#define LOOP_(\w+)_(\d+) ", done.stdout, re.M)]
     code = re.sub(r"^#.*\n", "", done.stdout, flags=re.M)
     shared = DIRECTIVE.findall(PROOF.sub("", code))
     proofs = [Proof(file, found[1], sources, loops, shared + DIRECTIVE.findall(found[0]))
@@ -109,7 +111,8 @@ class Attempt:
         try:
             done = subprocess.run(["timeout", "--signal=KILL", str(self.seconds), *command], text=True,
                                   errors="replace", check=False, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT, env={**os.environ, "TMPDIR": str(self.work.resolve())})
+                                  stderr=subprocess.STDOUT,
+                                  env={**os.environ, "TMPDIR": str(self.work.resolve())})
         except OSError as error:
             raise ProofError(f"cannot run {command[0]}: {error}") from error
         (self.work / "log").write_text(f"{' '.join(command)}\n{done.stdout}")
@@ -144,8 +147,8 @@ class Attempt:
         self.call("goto-cc", f"-I{self.work}", *COMPILER_OPTIONS, *options, str(self.proof.file),
                   f"-DPROOF=prove_{self.proof.function}", "--function", "run_proof", "-o", self.program)
         # The compiler drops the static functions that nothing calls.
-        present = set(re.findall(r"^(\w+) /\*", self.call("goto-instrument", "--list-goto-functions", self.program),
-                                 re.M))
+        listing = self.call("goto-instrument", "--list-goto-functions", self.program)
+        present = set(re.findall(r"^(\w+) /\*", listing, re.M))
         if stubs := sorted(set(self.proof.words("STUBS")) & present):
             self.instrument(*(word for name in stubs for word in ("--replace-calls", f"{name}:stub_{name}")))
         if ignored := self.proof.words("IGNORES"):
@@ -159,7 +162,8 @@ class Attempt:
     def unwinding(self) -> list[str]:
         bounds = dict(re.findall(r"(\w+), (\d+)", " ".join(self.proof.arguments("UNWIND"))))
         loops = re.findall(r"^Loop (\w+)\.(\d+):", self.call("cbmc", "--show-loops", self.program), re.M)
-        chosen = [f"{function}.{number}:{bounds[function]}" for function, number in loops if function in bounds]
+        chosen = [f"{function}.{number}:{bounds[function]}"
+                  for function, number in loops if function in bounds]
         return ["--unwindset", ",".join(chosen)] if chosen else []
 
     def execute(self) -> Execution:
@@ -262,9 +266,11 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/proofs/run", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME",
                         help="a file, such as scan, or one proof in it, such as scan/group (default: all)")
-    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="proofs to run at once")
+    parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)),
+                        help="proofs to run at once")
     parser.add_argument("--seconds", type=int, default=600, help="time limit for each run of CBMC")
-    parser.add_argument("--no-planted", action="store_true", help="skip the planted bugs, while you write a proof")
+    parser.add_argument("--no-planted", action="store_true",
+                        help="skip the planted bugs, while you write a proof")
     parser.add_argument("--trace", metavar="PROPERTY", help="log the steps that violate this property")
     return parser.parse_args()
 
@@ -291,7 +297,8 @@ def main() -> int:
     executed: dict[str, set[str]] = {}
     for proof, execution in zip(proofs, executions):
         if execution and (not stems or proof.file.stem in options.names):
-            executed.setdefault(proof.file.stem, set()).update(execution.functions - set(proof.words("IGNORES")))
+            real = execution.functions - set(proof.words("IGNORES"))
+            executed.setdefault(proof.file.stem, set()).update(real)
     verdicts = [execution is not None for execution in executions] + check_list(executed)
     failed += verdicts.count(False)
     print(f"{verdicts.count(True)} passed, {failed} failed")
