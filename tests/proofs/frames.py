@@ -68,7 +68,7 @@ def read_execution(conditions: str) -> Execution:
                     loop.arbitrary.add(variable + part)
                 elif loop.misses(variable, part):
                     name = re.sub(r"![\d@]+|::\d+", "", variable) + part.replace("..", ".")
-                    result.uncovered.add(f"the loop in {owner}, line {line}, changes {name}, which its "
-                                         "INDUCTION does not list")
+                    result.uncovered.add(f"the loop in {owner}, line {line}, changes {name}; give that "
+                                         "variable a HAVOC in the loop's LOOP_ macro")
         used.update(VARIABLE.findall(step))
     return result

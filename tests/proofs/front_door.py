@@ -63,6 +63,15 @@ def outdated_bugs(file: Path) -> Iterator[str]:
             yield f"{file}: {error}"
 
 
+def outdated_loops() -> Iterator[str]:
+    functions = {name for file in Path("src").rglob("*.[ch]")
+                 for name in re.findall(r"^(?:\w[^\n;(]*\W)?(\w+)\(", file.read_text(encoding="utf-8"), re.M)}
+    for file in sorted(HERE.glob("*/*.[ch]")):
+        for name in re.findall(r"^#\s*define LOOP_(\w+)_\d+ ", file.read_text(encoding="utf-8"), re.M):
+            if name not in functions:
+                yield f"{file}: an invariant is for a loop in {name}, which no file in src/ defines"
+
+
 def problems() -> Iterator[str]:
     parsers = read_parsers()
     manual = MANUAL.read_text(encoding="utf-8")
@@ -74,6 +83,7 @@ def problems() -> Iterator[str]:
     for page in (MANUAL, Path("README.md"), Path("SECURITY.md")):
         if claim not in " ".join(page.read_text(encoding="utf-8").split()):
             yield f'{page}: the page must say "{claim}", to agree with {LIST}'
+    yield from outdated_loops()
     listed = {name for parser in parsers for name in parser.proofs}
     for file in sorted(HERE.glob("*/*.c")):
         yield from outdated_bugs(file)

@@ -32,7 +32,7 @@ def mark_loop(source: str, function: str, number: int) -> str | None:
     macro = f"LOOP_{function}_{number}"
     loops = list(LOOP.finditer(code, *body))
     if not 1 <= number <= len(loops):
-        raise ProofError(f"{macro} is defined, but {function} has {len(loops)} loops")
+        raise ProofError(f"{macro} is defined, but the loops of {function} are numbered 1 to {len(loops)}")
     start, at = loops[number - 1].span()
     if code.startswith("do", start):
         head = f" {macro};"

@@ -179,16 +179,21 @@ class Attempt:
         """A loop that merely needs more unrolling does not count as a fault here."""
         return "\nVERIFICATION FAILED" in self.solve("--stop-on-fail", "--no-unwinding-assertions")
 
-    def verify(self, *options: str) -> list[Result]:
+    def check_all(self, *options: str) -> str:
         wrapping = ["--unsigned-overflow-check"] if self.proof.arguments("NO_WRAP_EXCEPT") else []
-        output = self.solve("--unwinding-assertions", *wrapping, *options)
+        return self.solve("--unwinding-assertions", *wrapping, *options)
+
+    def verify(self) -> list[Result]:
+        output = self.check_all()
         results = []
         file = function = ""
         for line in output.splitlines():
             if heading := HEADING.match(line):
                 file, function = heading[1], heading[2]
             elif found := RESULT.match(line):
-                results.append(Result(found[1], function, file, int(found[2] or 0), found[3], found[4]))
+                text = re.sub(r"^unwinding assertion loop \d+", f"a loop in {function} needs an INDUCTION, "
+                              "or a higher UNWIND", found[3])
+                results.append(Result(found[1], function, file, int(found[2] or 0), text, found[4]))
         if not re.search(rf"^\*\* \d+ of {len(results)} failed", output, re.M):
             raise ProofError(f"cannot read CBMC's results in {self.work}/log")
         may_wrap = self.proof.words("NO_WRAP_EXCEPT")
@@ -203,8 +208,9 @@ def check_correct_code(proof: Proof, seconds: int, trace: str | None) -> Executi
     if execution.uncovered:
         raise ProofError("\n".join(sorted(execution.uncovered)[:FAILURES_SHOWN]))
     if trace:
-        attempt.verify("--trace", "--property", trace)
-        raise ProofError(f"only {trace} was checked; the trace is in {attempt.work}/log")
+        if "\nVERIFICATION FAILED" in attempt.check_all("--trace", "--property", trace):
+            raise ProofError(f"{trace} is violated; the steps are in {attempt.work}/log")
+        raise ProofError(f"{trace} holds, but nothing else was checked; run the proof without --trace")
     results = attempt.verify()
     goals = [result for result in results if result.text.startswith("reach: ")]
     own_goals = [goal for goal in goals if goal.function == f"prove_{proof.function}"]
@@ -217,7 +223,9 @@ def check_correct_code(proof: Proof, seconds: int, trace: str | None) -> Executi
                             if goal.status != "FAILURE" and (goal in own_goals or
                                                              (goal.function, goal.line) in execution.loops)]
     if problems:
-        raise ProofError("\n".join([*problems[:FAILURES_SHOWN], f"CBMC's output is in {attempt.work}/log"]))
+        advice = ["To see the steps that violate a [PROPERTY], run:",
+                  f"tests/proofs/run --trace PROPERTY {proof.name}"]
+        raise ProofError("\n".join(problems[:FAILURES_SHOWN] + advice))
     if not own_goals:
         raise ProofError("the proof has no REACH")
     return execution
@@ -241,7 +249,8 @@ def check(proof: Proof, options: argparse.Namespace) -> Execution | None:
     except ProofError as error:
         report_failure(f"{proof.name}, {time.monotonic() - begun:.0f} s", error)
         return None
-    print(f"proved  {proof.name}, {time.monotonic() - begun:.0f} s")
+    skipped = " (planted bug skipped)" if options.no_planted else ""
+    print(f"proved  {proof.name}, {time.monotonic() - begun:.0f} s{skipped}")
     return execution
 
 
@@ -255,6 +264,8 @@ def check_list(executed: dict[str, set[str]]) -> list[bool]:
             verdicts.append(not missing)
             if missing:
                 report_failure(parser.name, ProofError(f"no proof has run {', '.join(missing)}"))
+            else:
+                print(f"covered {parser.name}: the proofs have run each listed function")
     return verdicts
 
 
@@ -289,8 +300,8 @@ def main() -> int:
             failed += 1
     known = {name for proof in proofs for name in (proof.name, proof.file.stem)}
     if not failed and (unknown := sorted(set(options.names) - known)):
-        sys.exit(f"tests/proofs/run: there is no proof named {unknown[0]}; the names are the files in "
-                 f"{HERE}/primitives and {HERE}/parsers, without .c")
+        sys.exit(f"tests/proofs/run: there is no proof named {unknown[0]}. FILE selects all proofs in "
+                 f"{HERE}/*/FILE.c, and FILE/NAME selects its function prove_NAME.")
     proofs = [proof for proof in proofs if not stems or {proof.name, proof.file.stem} & set(options.names)]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         executions = list(pool.map(lambda proof: check(proof, options), proofs))
