@@ -177,7 +177,12 @@ class Attempt:
 
     def finds_fault(self) -> bool:
         """A loop that merely needs more unrolling does not count as a fault here."""
-        return "\nVERIFICATION FAILED" in self.solve("--stop-on-fail", "--no-unwinding-assertions")
+        try:
+            output = self.solve("--no-unwinding-assertions", "--stop-on-fail")
+        except ProofError:
+            # --stop-on-fail is faster, but prints a trace, and CBMC 6.6 crashes on some traces.
+            output = self.solve("--no-unwinding-assertions")
+        return "\nVERIFICATION FAILED" in output
 
     def check_all(self, *options: str) -> str:
         wrapping = ["--unsigned-overflow-check"] if self.proof.arguments("NO_WRAP_EXCEPT") else []
