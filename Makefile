@@ -88,7 +88,7 @@ soak: setup ## run or continue the long tests, five hours or more; ONLY=sim sele
 
 install: packages := install
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
-	@$(call ninja,$(program) $(if $(wildcard man/*.scd),man))
+	@$(call ninja,$(program) $(if $(wildcard man/*.md),man))
 	@tools/install
 
 uninstall: ## remove the installed files; use the same PREFIX and DESTDIR

@@ -120,10 +120,6 @@ endforeach
 all_folders = declare_dependency(dependencies: every_folder)
 subdir('src/cmd')
 
-# The generator of the man pages' option lists. The tests of these pages use it too.
-man_options = declare_dependency(sources: files('man/options.c'), include_directories: 'man',
-  dependencies: [folders['cmd/ctl'], folders['etcd/conf']])
-
 if get_option('tests') or get_option('fuzz')
   subdir('tests/sim/lib')
 endif
@@ -135,26 +131,17 @@ if get_option('fuzz')
   subdir('tests/fuzz')
 endif
 
-# man/NAME.SECTION.scd becomes the page NAME.SECTION.
+# man/NAME.SECTION.md becomes the page NAME.SECTION.
 scdoc = find_program('scdoc', native: true, required: false)
 if scdoc.found() and fs.is_dir('man')
-  man_expand = executable('man-expand', 'man/expand.c', dependencies: man_options, build_by_default: false)
-  # On some kernels a sanitized program runs only under setarch -R, so such a build must not run one.
-  man_by_default = get_option('b_sanitize') == 'none' and not get_option('fuzz')
+  convert = find_program('man/convert')
   man_pages = []
-  foreach page : run_command('find', 'man', '-name', '*.scd', check: true).stdout().split()
+  foreach page : run_command('find', 'man', '-name', '*.[158].md', check: true).stdout().split()
     output = fs.stem(page)
-    source = page
-    if output in ['moat-ctl.1', 'moat-server.8']
-      if not meson.can_run_host_binaries()
-        warning('The man page @0@ is not built, because the cross file has no exe_wrapper.'.format(output))
-        continue
-      endif
-      source = custom_target(input: page, output: fs.name(page), command: [man_expand, '@INPUT@'],
-        capture: true)
-    endif
+    source = custom_target(input: page, output: output + '.scd', command: [convert, 'scdoc', '@INPUT@'],
+      depend_files: 'docs/reference/flags.md', capture: true)
     man_pages += custom_target(output, input: source, output: output, command: scdoc, feed: true,
-      capture: true, build_by_default: man_by_default)
+      capture: true, build_by_default: true)
   endforeach
   if man_pages.length() > 0
     alias_target('man', man_pages)

@@ -1,9 +1,8 @@
-/* pages [--write] REFERENCE MANUAL - what is printed from the table of flags stands in the pages.
+/* pages [--write] REFERENCE CTL - check the parts of the manual that are generated from tables.
  *
- * REFERENCE (docs/reference/flags.md) must equal conf_reference; --write brings it up to date.
- * MANUAL (man/moat-server.8.scd) must get the section OPTIONS when the build expands it. */
+ * REFERENCE is docs/reference/flags.md, and CTL is man/moat-ctl.1.md. --write updates them. */
+#include "ctl_options.h"
 #include "etcd/conf/conf.h"
-#include "options.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,20 +31,6 @@ static void write_file(const char *path, const struct buf *text)
     }
 }
 
-static bool manual_has_options(int number, const char *path)
-{
-    struct buf page = {0};
-    struct buf options = {0};
-    conf_manual(&options);
-    bool good = man_read_with_options(path, &page) && memmem(page.p, page.n, options.p, options.n);
-    printf("%s %d - %s\n", good ? "ok" : "not ok", number, path);
-    if (!good)
-        fprintf(stderr, "%s needs the line \"; server-options\"\n", path);
-    buf_fini(&page);
-    buf_fini(&options);
-    return good;
-}
-
 static bool settle(int number, const char *path, const struct buf *is, const struct buf *want,
                    bool write)
 {
@@ -54,8 +39,7 @@ static bool settle(int number, const char *path, const struct buf *is, const str
         write_file(path, want);
     printf("%s %d - %s\n", same || write ? "ok" : "not ok", number, path);
     if (!same && !write)
-        fprintf(stderr, "%s is behind src/etcd/conf/table.c: run `ninja -C build update-pages`\n",
-                path);
+        fprintf(stderr, "%s is outdated: run `ninja -C build update-pages`\n", path);
     return same || write;
 }
 
@@ -63,17 +47,22 @@ int main(int argc, char **argv)
 {
     bool write = argc == 4 && strcmp(argv[1], "--write") == 0;
     if (argc != 3 + write) {
-        fprintf(stderr, "usage: pages [--write] REFERENCE MANUAL\n");
+        fprintf(stderr, "usage: pages [--write] REFERENCE CTL\n");
         return 2;
     }
     const char *reference_path = argv[1 + write];
-    const char *manual_path = argv[2 + write];
+    const char *ctl_path = argv[2 + write];
     struct buf reference = {0};
     conf_reference(&reference);
     struct buf reference_is = read_file(reference_path);
     printf("1..2\n");
     bool good = settle(1, reference_path, &reference_is, &reference, write);
-    good = manual_has_options(2, manual_path) && good;
+    struct buf ctl = {0};
+    struct buf ctl_is = read_file(ctl_path);
+    good = ctl_options_refresh(buf_slice(&ctl_is), &ctl) &&
+           settle(2, ctl_path, &ctl_is, &ctl, write) && good;
+    buf_fini(&ctl);
+    buf_fini(&ctl_is);
     buf_fini(&reference);
     buf_fini(&reference_is);
     return !good;

@@ -120,10 +120,10 @@ def events(_metrics):
 
 def rules(_metrics):
     """The IDs of the findings of `moat doctor`, as its man page lists them."""
-    with open(MAN + "/moat-doctor.1.scd", encoding="utf-8") as f:
-        listed = f.read().partition("\n# RULES\n")[2].partition("\n# ")[0]
-    for line in re.findall(r"^_.*", listed, re.M):
-        yield from re.findall(r"_([a-z0-9-]+)_", line)
+    with open(MAN + "/moat-doctor.1.md", encoding="utf-8") as f:
+        listed = f.read().partition("\n## RULES\n")[2].partition("\n## ")[0]
+    for line in re.findall(r"^- `[^(:]*", listed, re.M):
+        yield from re.findall(r"`([a-z0-9-]+)`", line)
 
 
 SAID = {say.__name__: say for say in (settings, commands, metrics, methods, events, rules)}

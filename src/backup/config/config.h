@@ -1,6 +1,6 @@
 /* config - backup.yaml: where a backup is, its keys, its schedule, and how to reach the cluster.
  *
- * man/moat-backup.yaml.5.scd describes the file. Nothing in it decrypts. An unknown key is an
+ * man/moat-backup.yaml.5.md describes the file. Nothing in it decrypts. An unknown key is an
  * error, so that a misspelt setting cannot turn anything off. */
 #ifndef MOAT_BACKUP_CONFIG_CONFIG_H
 #define MOAT_BACKUP_CONFIG_CONFIG_H

@@ -322,7 +322,5 @@ void conf_usage(struct buf *out);
 void conf_help(struct buf *out);
 void conf_help_proxy(struct buf *out); /* Append the output of `moat proxy --help`. */
 void conf_reference(struct buf *out);  /* Append a Markdown page that lists every flag. */
-/* Append the OPTIONS section of the man page, in scdoc format. */
-void conf_manual(struct buf *out);
 
 #endif

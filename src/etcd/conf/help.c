@@ -193,6 +193,8 @@ static void reference_row(struct buf *out, const struct conf_flag *flag)
     else if (*flag->initial)
         buf_printf(out, "`%s`", flag->initial);
     buf_append_str(out, " | ");
+    if (!strchr(placeholder(flag), '|'))
+        buf_printf(out, "`%s`: ", placeholder(flag));
     append_meaning(flag, out);
     buf_printf(out, " | %s | %s%s |\n", flag->since, states[flag->state],
                flag->why ? flag->why : "");
@@ -228,49 +230,4 @@ void conf_reference(struct buf *out)
     for (size_t i = 0; i < conf_alias_count; i++)
         buf_printf(out, "| `--%s` | %s | `--%s` |\n", conf_aliases[i].name,
                    conf_aliases[i].versions, conf_aliases[i].now);
-}
-
-/* Append text, escaping the characters that are special in scdoc: *, _ and backslash. */
-static void append_scdoc(struct buf *out, const char *text)
-{
-    for (; *text; text++) {
-        if (strchr("*_\\", *text))
-            buf_append_u8(out, '\\');
-        buf_append_u8(out, (uint8_t)*text);
-    }
-}
-
-static void manual_entry(struct buf *out, const struct conf_flag *flag)
-{
-    buf_printf(out, "\n*--%s*=_", flag->name);
-    append_scdoc(out, placeholder(flag));
-    buf_append_str(out, "_\n\t");
-    append_scdoc(out, flag->help);
-    buf_append_u8(out, '.');
-    if (*flag->initial) {
-        buf_append_str(out, " Default: ");
-        append_scdoc(out, flag->unset_differs ? "unset" : flag->initial);
-        buf_append_u8(out, '.');
-    }
-    if (flag->why) {
-        buf_append_str(out, flag->state == CONF_UNSUPPORTED ? " Only the default is accepted: "
-                                                            : " This flag has no effect: ");
-        append_scdoc(out, flag->why);
-        buf_append_u8(out, '.');
-    }
-    if (flag->type == CONF_GATES)
-        each_gate("++\n\t", out);
-    buf_append_u8(out, '\n');
-}
-
-void conf_manual(struct buf *out)
-{
-    buf_append_str(out, "# OPTIONS\n");
-    for (unsigned group = 0; group < CONF_GROUP_COUNT; group++) {
-        buf_printf(out, "\n## %s\n", conf_group_title(group));
-        for (size_t i = 0; i < conf_flag_count; i++) {
-            if (conf_flags[i].group == group)
-                manual_entry(out, &conf_flags[i]);
-        }
-    }
 }

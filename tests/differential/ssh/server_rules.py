@@ -12,6 +12,6 @@ STRICTER = ["default-deny", "missing-features", "weak-keys", "doubtful-values"]
 
 def documented():
     """The two lists as the manual has them."""
-    page = (Path(__file__).resolve().parents[3] / "man/moat-hub.8.scd").read_text("utf-8")
-    section = page.partition("\n# DIFFERENCES FROM SSHD\n")[2].partition("\n# ")[0]
-    return [re.findall(r"^\*([a-z-]+)\*\n\t", part, re.M) for part in section.split("\n## ")[1:]]
+    page = (Path(__file__).resolve().parents[3] / "man/moat-hub.8.md").read_text("utf-8")
+    section = page.partition("\n## DIFFERENCES FROM SSHD\n")[2].partition("\n## ")[0]
+    return [re.findall(r"^- `([a-z-]+)`$", part, re.M) for part in section.split("\n### ")[1:]]

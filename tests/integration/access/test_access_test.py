@@ -23,7 +23,7 @@ tests:
   - {only: [root, backup, patroni], can: 'read /service/pg/secret/*'}
 """
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIDm5R0VZ0dbTqGQ3xNXz8U8cP0xw1m6uJt0o8vXy2kQe monitor\n"
-MANUAL = os.path.join(os.path.dirname(__file__), "../../../man/moat-access.yaml.5.scd")
+MANUAL = os.path.join(os.path.dirname(__file__), "../../../man/moat-access.yaml.5.md")
 
 
 def access(scratch, text, *words, **options):
@@ -154,7 +154,7 @@ def who_can_etcd(scratch):
 @test("the access files in the manual are valid, and their tests pass")
 def manual(scratch):
     with open(MANUAL, encoding="utf-8") as file:
-        examples = [text for text in file.read().split("```\n")[1::2] if "users:" in text]
+        examples = [text for text in re.split("```.*\n", file.read())[1::2] if "users:" in text]
     check(len(examples) >= 3, examples)
     for text in examples:
         if ".pub" not in text:

@@ -108,14 +108,14 @@ def completion(scratch):
 
 def pages_named(text):
     """The installed paths of the pages of moat that a text cites as NAME(SECTION)."""
-    found = re.findall(r"(moat[a-z0-9.-]*)\*?\((\d)\)", text)
+    found = re.findall(r"(moat[a-z0-9.-]*)\((\d)\)", text)
     return {f"share/man/man{section}/{name}.{section}" for name, section in found}
 
 
 @test("moat help leads to moat(1), which names every installed man page; every command has a page")
 def help_and_manuals(_scratch):
     said = run([MOAT, "help"])[1].decode()
-    overview = Path(CHECKOUT, "man/moat.1.scd").read_text("utf-8")
+    overview = Path(CHECKOUT, "man/moat.1.md").read_text("utf-8")
     same(said.splitlines()[0], re.search("# NAME\n\n(.*)", overview)[1])
     check("share/man/man1/moat.1" in pages_named(said), said)
     same(pages_named(said) - MAN_PAGES, set())
@@ -137,8 +137,8 @@ def help_groups(_scratch):
     groups = command_groups(run([MOAT, "help"])[1].decode(), r"^(\S.*):$", "^  ([a-z][a-z-]*)  ")
     same(groups[0], ("Everyday commands", ["ctl", "doctor", "help", "server", "version"]))
     same(groups[-1][1], ["cfssl", "cfssljson", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "proxy"])
-    overview = Path(CHECKOUT, "man/moat.1.scd").read_text("utf-8").partition("# ENVIRONMENT")[0]
-    same(command_groups(overview, "^## (.*)$", r"^\*([a-z-]+)\*"), groups)
+    overview = Path(CHECKOUT, "man/moat.1.md").read_text("utf-8").partition("# ENVIRONMENT")[0]
+    same(command_groups(overview, "^### (.*)$", "(?:^- |(?<=^- `cfssl)`, )`([a-z-]+)"), groups)
 
 
 @test("the installed documents are complete, their links work, and they include what the man pages cite")
@@ -159,7 +159,7 @@ def documents(scratch):
             broken += [(name, target) for target in targets if not (folder / target).exists()]
             kept = [target for _, target in link.findall(source) if (folder / target).exists()]
             same([target for target in kept if target not in targets], [], name)
-    for page in Path(CHECKOUT, "man").glob("*.scd"):
+    for page in Path(CHECKOUT, "man").glob("moat*.md"):
         text = page.read_text("utf-8")
         cited = re.findall(r"\bdocs/[\w./-]*[\w/]|\b[A-Z]+\.md", text)
         broken += [(page.name, name) for name in cited if not (root / name).exists()]

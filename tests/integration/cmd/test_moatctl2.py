@@ -327,7 +327,7 @@ def _(scratch):
         options = re.findall(r"(?:^   |, )(--?[a-zA-Z][-a-z0-9]*)", listed, re.M)
         return re.findall(r"^   ([-a-z]+) ", commands, re.M), set(options)
 
-    with open(os.path.join(os.path.dirname(__file__), "../../../man/moat-ctl-v2.1.scd"),
+    with open(os.path.join(os.path.dirname(__file__), "../../../man/moat-ctl-v2.1.md"),
               encoding="utf-8") as f:
         manual = f.read()
     with open(scratch.sub("completion"), "w", encoding="utf-8") as f:
@@ -338,9 +338,9 @@ def _(scratch):
         found = names(under_its_name(scratch), path)
         same((found[0], options - found[1]), (commands, set()), path)
         paths += [[*path, command] for command in commands]
-        has(manual, *(f"*{option}*" for option in found[1] - {"--help", "-h"}))
+        same(found[1] - {"--help", "-h"} - set(re.findall(r"(?<![\w-])-[\w-]+", manual)), set(), path)
         if not commands:
-            has(manual, f"*{' '.join(path)}*")
+            check(re.search(f"`{' '.join(path)}[` ]", manual), f"the man page lacks {path}")
         long = sorted(option for option in options if option.startswith("--"))
         for begun, wanted in (("", commands), ("--", long)):
             script = f""". {scratch.sub('completion')}

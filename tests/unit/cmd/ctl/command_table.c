@@ -1,19 +1,20 @@
 /* The table is a tree, and the man page names every command and every option of it. */
 #include "../../core/cli/tree.h"
 #include "cmd/ctl/inner.h"
-#include "options.h"
+#include "core/os/atomic_file.h"
 
 #include <stdio.h>
 
 static char *page;
 
-/* As scdoc wants it: underscores escaped. */
+/* The page escapes what Markdown would interpret. */
 static bool page_has(const char *before, const char *text)
 {
     char wanted[512];
     int n = snprintf(wanted, sizeof(wanted), "%s", before);
     for (; *text; text++)
-        n += snprintf(wanted + n, sizeof(wanted) - (size_t)n, *text == '_' ? "\\%c" : "%c", *text);
+        n += snprintf(wanted + n, sizeof(wanted) - (size_t)n, "%s%c",
+                      strchr("*<\\", *text) ? "\\" : "", *text);
     return strstr(page, wanted) != NULL;
 }
 
@@ -24,11 +25,11 @@ static void the_page_has_every_command(void **state)
         const struct command *c = &ctl_commands[i].is;
         if (!ctl_commands[i].run)
             continue;
-        if (!page_has("\n*", c->path) || !page_has("\t", c->brief))
-            fail_msg("man/moat-ctl.1.scd lacks '%s', or says something else of it", c->path);
+        if (!page_has("\n- `", c->path) || !page_has("\n  ", c->brief))
+            fail_msg("man/moat-ctl.1.md lacks '%s', or says something else of it", c->path);
         for (size_t j = 0; j < c->flags_n; j++) {
             if (!page_has("--", c->flags[j].name) || !page_has(": ", c->flags[j].help))
-                fail_msg("man/moat-ctl.1.scd lacks --%s of '%s'", c->flags[j].name, c->path);
+                fail_msg("man/moat-ctl.1.md lacks --%s of '%s'", c->flags[j].name, c->path);
         }
     }
 }
@@ -38,8 +39,8 @@ static void the_page_has_every_global_option(void **state)
     (void)state;
     for (size_t i = 0; i < ctl_program.flags_n; i++) {
         const struct flag *f = &ctl_program.flags[i];
-        if (!page_has("--", f->name) || !page_has("\t", f->help))
-            fail_msg("man/moat-ctl.1.scd lacks --%s", f->name);
+        if (!page_has("--", f->name) || !page_has(": ", f->help))
+            fail_msg("man/moat-ctl.1.md lacks --%s", f->name);
     }
 }
 
@@ -63,7 +64,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_table_is_a_tree),
     };
     struct buf text = {0};
-    if (argc != 2 || !man_read_with_options(argv[1], &text))
+    if (argc != 2 || atomic_file_read(argv[1], &text, NULL) != RC_OK)
         return 1;
     buf_append_u8(&text, '\0');
     page = (char *)text.p;

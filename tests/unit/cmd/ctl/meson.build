@@ -21,8 +21,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [fixtures['cmd/ctl'], fixtures['etcd/client'], folders['cmd/ctl'], cmocka,
-                     name == 'command_table' ? man_options : []]),
-    args: name == 'command_table' ? [man_dir / 'moat-ctl.1.scd'] : [],
+      dependencies: [fixtures['cmd/ctl'], fixtures['etcd/client'], folders['cmd/ctl'], cmocka]),
+    args: name == 'command_table' ? [man_dir / 'moat-ctl.1.md'] : [],
     kwargs: tap)
 endforeach

@@ -1,7 +1,8 @@
 /* The tables of moat and etcdutl are trees, and moat's manuals name every option of its own. */
+#include "../../core/cli/page.h"
 #include "../../core/cli/tree.h"
 #include "cmd/common/cmd.h"
-#include "options.h"
+#include "core/os/atomic_file.h"
 
 #include <stdio.h>
 
@@ -24,22 +25,14 @@ static void the_tables_are_trees(void **state)
     check(&etcdutl_program);
 }
 
-static bool is_there(const char *word)
-{
-    return memmem(pages.p, pages.n, word, strlen(word));
-}
-
 static void the_manual_has_every_command_and_option(void **state)
 {
     (void)state;
     for (const struct command *c = NULL; (c = command_next(&moat_program, c));) {
-        char word[64];
-        snprintf(word, sizeof(word), "\n*%s*", c->path);
-        if (!is_there(word))
+        if (!page_names(&pages, "- `", c->path) && !page_names(&pages, "`, `", c->path))
             fail_msg("the manuals lack %s", c->path);
         for (size_t i = 0; i < c->flags_n; i++) {
-            snprintf(word, sizeof(word), "*--%s*", c->flags[i].name);
-            if (!is_there(word))
+            if (!page_names(&pages, "--", c->flags[i].name))
                 fail_msg("the manuals lack --%s of %s", c->flags[i].name, c->path);
         }
     }
@@ -64,7 +57,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_name_is_a_command),
     };
     for (int i = 1; i < argc; i++)
-        if (!man_read_with_options(argv[i], &pages))
+        if (atomic_file_read(argv[i], &pages, NULL) != RC_OK)
             return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     buf_fini(&pages);

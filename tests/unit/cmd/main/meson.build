@@ -1,7 +1,7 @@
-pages = [man_dir / 'moat.1.scd', man_dir / 'moat-hub.8.scd']
+pages = [man_dir / 'moat.1.md', man_dir / 'moat-hub.8.md']
 foreach command : ['access', 'audit', 'backup', 'ctl', 'doctor', 'gateway', 'grpc-proxy', 'import', 'init',
                    'invite', 'join', 'leave', 'pki', 'probe', 'recover', 'relay', 'share', 'tunnel', 'verify']
-  pages += man_dir / 'moat-@0@.1.scd'.format(command)
+  pages += man_dir / 'moat-@0@.1.md'.format(command)
 endforeach
 
 foreach name : [
@@ -9,7 +9,7 @@ foreach name : [
 ]
   test(folder / name,
     executable('test_' + name, name + '.c',
-      dependencies: [all_folders, man_options, cmocka]),
+      dependencies: [all_folders, cmocka]),
     args: name == 'command_table' ? pages : [],
     kwargs: tap)
 endforeach

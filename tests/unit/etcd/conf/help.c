@@ -131,20 +131,9 @@ static void test_rows_of_the_reference_have_seven_cells(void **state)
     }
 }
 
-static void test_the_manual_has_every_flag(void **state)
-{
-    (void)state;
-    const char *s = printed(conf_manual);
-    for (size_t i = 0; i < conf_flag_count; i++) {
-        char entry[128];
-        snprintf(entry, sizeof(entry), "\n*--%s*", conf_flags[i].name);
-        assert_non_null(strstr(s, entry));
-    }
-}
-
 static void test_every_feature_gate_is_explained(void **state)
 {
-    static void (*const prints[])(struct buf *) = {conf_help, conf_reference, conf_manual};
+    static void (*const prints[])(struct buf *) = {conf_help, conf_reference};
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(prints); i++) {
         const char *s = printed(prints[i]);
@@ -163,7 +152,6 @@ int main(void)
         cmocka_unit_test(test_the_usage_opens_the_help),
         cmocka_unit_test(test_the_reference_has_every_flag),
         cmocka_unit_test(test_rows_of_the_reference_have_seven_cells),
-        cmocka_unit_test(test_the_manual_has_every_flag),
         cmocka_unit_test(test_every_feature_gate_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, tear_down);

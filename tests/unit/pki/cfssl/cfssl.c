@@ -1,12 +1,14 @@
 /* The table of commands is a tree, and the manual names every command and flag. */
 #include "pki/cfssl/cfssl.h"
 
+#include "../../core/cli/page.h"
 #include "../../core/cli/tree.h"
+#include "core/os/atomic_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-static char *page;
+static struct buf page;
 
 static void the_table_is_a_tree(void **state)
 {
@@ -16,10 +18,8 @@ static void the_table_is_a_tree(void **state)
 
 static void assert_told(const char *name, const char *dash)
 {
-    char word[64];
-    snprintf(word, sizeof(word), "*%s%s*", dash, name);
-    if (!strstr(page, word))
-        fail_msg("man/moat-cfssl.1.scd lacks %s", word);
+    if (!page_names(&page, *dash ? dash : "`", name))
+        fail_msg("man/moat-cfssl.1.md lacks %s%s", dash, name);
 }
 
 static void the_manual_has_every_command_and_flag(void **state)
@@ -40,13 +40,9 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_table_is_a_tree),
         cmocka_unit_test(the_manual_has_every_command_and_flag),
     };
-    FILE *file = argc == 2 ? fopen(argv[1], "r") : NULL;
-    size_t size = 1u << 20;
-    page = calloc(1, size + 1);
-    if (!file || !page || fread(page, 1, size, file) == 0)
+    if (argc != 2 || atomic_file_read(argv[1], &page, NULL) != RC_OK)
         return 1;
-    fclose(file);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    free(page);
+    buf_fini(&page);
     return failed;
 }

@@ -11,6 +11,6 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [folders['pki/cfssl'], cmocka]),
-    args: name == 'cfssl' ? [man_dir / 'moat-cfssl.1.scd'] : [],
+    args: name == 'cfssl' ? [man_dir / 'moat-cfssl.1.md'] : [],
     kwargs: tap)
 endforeach

@@ -1,6 +1,7 @@
 /* The table of commands is a tree, and the manual names every command and flag. */
 #include "pki/etcdca/etcdca.h"
 
+#include "../../core/cli/page.h"
 #include "../../core/cli/tree.h"
 #include "core/os/atomic_file.h"
 
@@ -16,21 +17,19 @@ static void the_table_is_a_tree(void **state)
 
 static void assert_told(const char *before, const char *name)
 {
-    char word[64];
-    snprintf(word, sizeof(word), "%s%s*", before, name);
-    if (!memmem(page.p, page.n, word, strlen(word)))
-        fail_msg("man/moat-etcd-ca.1.scd lacks %s", word);
+    if (!page_names(&page, before, name))
+        fail_msg("man/moat-etcd-ca.1.md lacks %s%s", before, name);
 }
 
 static void the_manual_has_every_command_and_flag(void **state)
 {
     (void)state;
     for (const struct command *c = NULL; (c = command_next(&etcdca_program, c));) {
-        assert_told("*", c->path);
+        assert_told("`", c->path);
         for (size_t i = 0; i < c->flags_n; i++)
-            assert_told("*--", c->flags[i].name);
+            assert_told("--", c->flags[i].name);
     }
-    assert_told("*--", etcdca_program.flags[0].name);
+    assert_told("--", etcdca_program.flags[0].name);
 }
 
 int main(int argc, char **argv)

@@ -7,6 +7,6 @@ foreach name : [
   test(folder / name,
     executable('test_' + name, name + '.c',
       dependencies: [folders['pki/etcdca'], cmocka]),
-    args: name == 'etcdca' ? [man_dir / 'moat-etcd-ca.1.scd'] : [],
+    args: name == 'etcdca' ? [man_dir / 'moat-etcd-ca.1.md'] : [],
     kwargs: tap)
 endforeach
