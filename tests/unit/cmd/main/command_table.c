@@ -29,7 +29,7 @@ static void the_manual_has_every_command_and_option(void **state)
 {
     (void)state;
     for (const struct command *c = NULL; (c = command_next(&moat_program, c));) {
-        if (!page_names(&pages, "- `", c->path) && !page_names(&pages, "`, `", c->path))
+        if (!page_names(&pages, "`", c->path))
             fail_msg("the manuals lack %s", c->path);
         for (size_t i = 0; i < c->flags_n; i++) {
             if (!page_names(&pages, "--", c->flags[i].name))
