@@ -1,1 +1,1 @@
-"""The code that the benchmarks share. docs/reference/performance.md describes the method."""
+"""The code that the benchmarks share. docs/reference/performance.md describes the common method."""
