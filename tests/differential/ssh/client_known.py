@@ -38,7 +38,7 @@ def in_manual():
     """The names that the man page lists."""
     page = (CHECKOUT / "man/moat-tunnel.1.md").read_text("utf-8")
     section = page.split("# DIFFERENCES FROM SSH\n")[1].split("\n## ")[0]
-    return re.findall(r"^- `([a-z0-9-]+)`$", section, re.M)
+    return re.findall(r"^- `([a-z0-9-]+)`:", section, re.M)
 
 
 def honoured():

@@ -14,4 +14,4 @@ def documented():
     """The two lists as the manual has them."""
     page = (Path(__file__).resolve().parents[3] / "man/moat-hub.8.md").read_text("utf-8")
     section = page.partition("\n## DIFFERENCES FROM SSHD\n")[2].partition("\n## ")[0]
-    return [re.findall(r"^- `([a-z-]+)`$", part, re.M) for part in section.split("\n### ")[1:]]
+    return [re.findall(r"^- `([a-z-]+)`:", part, re.M) for part in section.split("\n### ")[1:]]
