@@ -157,6 +157,16 @@ def compose(host):
     expect_value(host.start(f"-v three_etcd2:/v {ETCD} etcd --data-dir /v/restored"))
 
 
+@test("the manual's Compose file serves on loopback, and keeps its data in a new container")
+def compose_of_the_manual(host):
+    host.write("manual.yaml", blocks("docs/howto/install.md", "Docker Compose", language="yaml")[0].text)
+    project = "docker compose --project-name manual --file manual.yaml"
+    host.sh(f"{project} up --wait; {real_etcd(host)}/usr/bin/etcdctl put k v")
+    host.sh(f"{project} down; {project} up --wait")
+    same(host.sh(f"{project} exec -T moat {GET}"), "v")
+    host.sh(f"{project} down")
+
+
 @test("the default commands work with a read-only root, no capabilities and a UID without an account")
 def restricted(host):
     for image, name in ((MOAT, "moat"), (ETCD, "etcd")):

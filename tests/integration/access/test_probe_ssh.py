@@ -116,6 +116,9 @@ def how_to(scratch):
     shell = Shell(lab)
     reloaded = f"[ $(grep -c 'Server listening on 0' {server.log_path}) = 2 ]"
     shell.sh(f"systemctl() {{ kill -HUP {server.process.pid}; until {reloaded}; do sleep 0.05; done; }}")
+    options = 'restrict,port-forwarding,command="false",permitopen="localhost:2379"'
+    shell.sh("ssh-keygen -q -t ed25519 -N '' -f agent\n"
+             f"echo '{options}' $(cat agent.pub) >>~tunnel/.ssh/authorized_keys")
     shell.follow("docs/howto/audit.md", "Probe an SSH key")
 
 

@@ -13,13 +13,12 @@ HOSTS = ("etcd-1", "etcd-2", "etcd-3")
 
 
 def follow(site, block):
-    """Run a block on the members that its first line names, or else on the admin host."""
+    """Run a block on the member that its first line names, or else on the admin host."""
     place = re.match("# On (.*):", block.text)
     if not place:
         site.shell.run(block)
         return
-    for host in HOSTS if place[1] == "each member" else [place[1]]:
-        block.check_output(site.sh(host, "set -e\n" + block.text))
+    block.check_output(site.sh(place[1], "set -e\n" + block.text))
 
 
 def turn_on(site):

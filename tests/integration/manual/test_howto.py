@@ -96,16 +96,17 @@ def users(scratch):
     create_cluster(site)
     requires_certificates(site)
 
-    reader = Shell(site.lab)
+    reader = site.shell
     reader.follow(USERS, "Enable authentication by hand", "Use a password")
-    has(reader.fails("as_app get greeting"), "permission denied")
-    has(reader.sh("ETCDCTL_USER=ann:$PASSWORD as_app get greeting"), "hello")
-    has(reader.fails("ETCDCTL_USER=ann:$PASSWORD as_app put /app/color red"), "permission denied")
+    as_app = "ETCDCTL_CERT=pki/issued/app/cert.pem ETCDCTL_KEY=pki/issued/app/key.pem moat ctl"
+    reader.sh(f"{as_app} put /app/color blue")
+    for words in ("put /other/color blue", "get greeting", "--user ann:$PASSWORD put /app/color red"):
+        has(reader.fails(f"{as_app} {words}"), "permission denied")
 
 
-def update_members(shell):
+def update_members(shell, hosts=MEMBERS):
     (update,) = blocks(CERTIFICATES, "Update the members")
-    for host in MEMBERS:
+    for host in hosts:
         shell.sh(update.text.replace("etcd-1", host))
 
 
@@ -186,15 +187,16 @@ def replace(scratch):
         await_voters(site.shell, MEMBERS)
     site.on(["etcd-3"], "systemctl stop moat")
     hosts = ["etcd-1", "etcd-2", "etcd-4"]
-    clear, issue, start, revoke = blocks(MANUAL, "Replace a member")
+    clear, start, revoke = blocks(MANUAL, "Replace a member")
     site.sh("etcd-4", "set -e\n" + clear.text)
-    site.shell.run(issue)
-    members, settings = (blocks(MANUAL, "Replace a member", language=kind)[0] for kind in ("text", "yaml"))
-    write(site, hosts, "/etc/moat/members", members.text)
-    write(site, ["etcd-4"], "/etc/moat/moat.yaml", settings.text)
+    site.shell.sh(blocks(MANUAL, "Create the cluster")[1].text.replace("etcd-1", "etcd-4"))
+    settings = site.sh("etcd-1", "cat /etc/moat/moat.yaml")
+    write(site, ["etcd-4"], "/etc/moat/moat.yaml", settings.replace("etcd-1", "etcd-4", 3))
+    write(site, hosts, "/etc/moat/members", blocks(MANUAL, "Replace a member", language="text")[0].text)
     site.sh("etcd-4", start.text)
     await_voters(site.shell, hosts)
     site.shell.run(revoke)
+    update_members(site.shell, hosts)
     same(value(site, "etcd-4", "greeting"), "hello")
     site.on(hosts, "openssl crl -in /etc/moat/pki/members-crl.pem -text | grep 'Serial Number'")
 
