@@ -20,6 +20,7 @@ struct access_execution {
     struct slice user;
     struct slice password;
     void (*progress)(const struct access_execution *e); /* may be NULL */
+    void *arg;                                          /* for `progress` */
     size_t done;                                        /* steps that the server has confirmed */
 };
 

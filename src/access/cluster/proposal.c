@@ -198,7 +198,8 @@ enum rc access_proposal_apply(struct access_proposal *p, struct access_execution
                               struct err *err)
 {
     struct access_connection *c = &p->connection;
-    *e = (struct access_execution){&c->link.calls, &c->cluster, p->steps, .progress = e->progress};
+    *e = (struct access_execution){&c->link.calls, &c->cluster, p->steps, .progress = e->progress,
+                                   .arg = e->arg};
     if (p->enables_auth && p->caller.kind == CALLER_PASSWORD) {
         e->user = p->caller.name;
         e->password = p->caller.password;

@@ -57,8 +57,9 @@ void access_proposal_note_failures(struct access_proposal *p, const struct acces
  * in the cluster. Fails for a failed request or an invalid password file, but not for a refusal. */
 MUST_USE enum rc access_proposal_make(struct access_proposal *p, struct err *err);
 
-/* Execute the steps, and then enable authentication if the proposal says so. Set only e->progress.
- * A refusal to enable it is not a failure: p->connection.cluster.auth_enabled has the result. */
+/* Execute the steps, and then enable authentication if the proposal says so. Set only e->progress
+ * and e->arg. A refusal to enable it is not a failure: p->connection.cluster.auth_enabled has the
+ * result. */
 MUST_USE enum rc access_proposal_apply(struct access_proposal *p, struct access_execution *e,
                                        struct err *err);
 

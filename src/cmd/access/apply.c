@@ -7,6 +7,7 @@
 #include "core/base/secret.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
+#include "core/cli/progress.h"
 #include "core/cli/prompt.h"
 #include "core/diag/rule.h"
 
@@ -48,7 +49,7 @@ struct outcome {
 
 static void show_progress(const struct access_execution *e)
 {
-    fprintf(stderr, "\rStep %zu of %zu", e->done, e->steps.n);
+    progress_report(e->arg, e->done, e->steps.n);
 }
 
 static void append_rerun(const struct access_proposal *p, const struct cli *cli, struct buf *out)
@@ -107,11 +108,11 @@ static void confirm_password(struct access_proposal *p)
 static void run(struct access_proposal *p, const struct cli *cli, struct outcome *o)
 {
     struct err err = {0};
-    bool shown = p->steps.n > ACCESS_SERIAL_STEPS_MAX && isatty(STDERR_FILENO);
-    struct access_execution e = {.progress = shown ? show_progress : NULL};
+    struct progress progress;
+    struct access_execution e = {.progress = show_progress, .arg = &progress};
+    progress_begin(&progress, "Applying", "steps", 0);
     enum rc rc = access_proposal_apply(p, &e, &err);
-    if (shown)
-        fputc('\n', stderr);
+    progress_clear();
     o->steps_done = e.done;
     if (e.done > 0) /* also after a failure, because the next run does not see a deleted user */
         access_prune_advice(p, &o->prune_advice);

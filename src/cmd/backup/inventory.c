@@ -4,7 +4,7 @@ static void on_progress(void *arg, uint64_t listed, uint64_t read, uint64_t read
 {
     struct backup_inventory *i = arg;
     (void)read;
-    backup_progress_set(&i->progress, i->reading ? read_bytes : listed);
+    progress_set(&i->progress, i->reading ? read_bytes : listed);
 }
 
 enum rc backup_inventory_list(struct backup_inventory *i, struct err *err)
@@ -16,18 +16,16 @@ enum rc backup_inventory_list(struct backup_inventory *i, struct err *err)
     backup_catalog_free(i->catalog);
     i->catalog = NULL;
     i->reading = false;
-    backup_progress_end(&i->progress);
-    backup_progress_begin(&i->progress, "Listing the backup", "objects", 0);
+    progress_begin(&i->progress, "Listing the backup", "objects", 0);
     enum rc rc = backup_catalog_load(&opt, &i->catalog, err);
     i->reading = true;
-    backup_progress_end(&i->progress);
-    backup_progress_begin(&i->progress, "Verifying the backup", NULL, 0);
+    progress_begin(&i->progress, "Verifying the backup", NULL, 0);
     return rc;
 }
 
 void backup_inventory_close(struct backup_inventory *i)
 {
-    backup_progress_end(&i->progress);
+    progress_clear();
     backup_catalog_free(i->catalog);
     i->catalog = NULL;
     backup_close(&i->session);

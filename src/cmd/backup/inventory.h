@@ -5,12 +5,12 @@
 
 #include "backup/catalog/catalog.h"
 #include "cmd/backup/common.h"
-#include "cmd/backup/progress.h"
+#include "core/cli/progress.h"
 
 struct backup_inventory { /* {0} is valid for backup_inventory_close; must not be moved */
     struct backup_session session;
     struct backup_catalog *catalog;
-    struct backup_progress progress;
+    struct progress progress;
     bool reading; /* the listing has ended */
 };
 

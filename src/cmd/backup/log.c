@@ -115,7 +115,7 @@ static void show_event(void *arg, int64_t revision, int64_t time_ms, const struc
         format_time(time_ms, time);
     buf_clear(&l->line);
     (l->session.json ? append_json : append_text)(l, revision, time, e);
-    backup_progress_end(&l->reading.progress);
+    progress_clear();
     (void)fwrite(l->line.p, 1, l->line.n, stdout);
     l->changes.stopped = ferror(stdout);
     l->shown++;

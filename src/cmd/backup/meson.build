@@ -8,7 +8,6 @@ lib = static_library(folder.underscorify(), files(
   'init.c',
   'inventory.c',
   'log.c',
-  'progress.c',
   'prune.c',
   'reading.c',
   'restore.c',

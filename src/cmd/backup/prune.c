@@ -41,10 +41,10 @@ static void pruning_fini(struct pruning *p)
 static enum rc on_deleting(void *arg, const char *name, uint64_t size)
 {
     struct pruning *p = arg;
-    struct backup_progress *progress = &p->inventory.progress;
+    struct progress *progress = &p->inventory.progress;
     (void)size;
     if (p->begun++ == 0 || p->opt.dry_run)
-        backup_progress_end(progress);
+        progress_clear();
     if (p->opt.dry_run && p->inventory.session.json) {
         json_put_value(&p->json, NULL, STR(name));
     } else if (p->opt.dry_run) {
@@ -52,7 +52,7 @@ static enum rc on_deleting(void *arg, const char *name, uint64_t size)
     } else {
         progress->what = "Deleting";
         progress->unit = "objects";
-        backup_progress_set(progress, p->begun);
+        progress_set(progress, p->begun);
         progress->what = "Verifying the backup";
         progress->unit = NULL;
     }
@@ -122,7 +122,7 @@ static int run(struct pruning *p)
     enum rc rc = backup_prune(c, &p->opt, &p->result, &err);
     if (rc == RC_OK)
         rc = backup_summarize(c, &p->summary, &err);
-    backup_progress_end(&p->inventory.progress);
+    progress_clear();
     print_warnings(p);
     if (rc != RC_OK)
         return backup_fail(BACKUP_EXIT_FAILED,

@@ -5,13 +5,10 @@
 static void on_progress(void *arg, const char *what, const char *unit, uint64_t done,
                         uint64_t total)
 {
-    struct backup_progress *p = arg;
-    if (p->what != what) {
-        backup_progress_end(p);
-        backup_progress_begin(p, what, unit, total);
-    }
-    p->total = total;
-    backup_progress_set(p, done);
+    struct progress *p = arg;
+    if (p->what != what)
+        progress_begin(p, what, unit, total);
+    progress_report(p, done, total);
 }
 
 enum rc backup_reading_open(struct backup_reading *r, struct backup_session *s,
@@ -38,7 +35,7 @@ PRINTF(1, 2) static void warn(const char *fmt, ...)
 static void warn_except(struct backup_reading *r, const char *error)
 {
     const struct backup_catalog *c = r->reader.catalog;
-    backup_progress_end(&r->progress);
+    progress_clear();
     if (!c)
         return;
     for (; r->reader.warned < c->problems_n && r->reader.warned < BACKUP_CATALOG_PROBLEMS_MAX;
@@ -63,6 +60,6 @@ int backup_reading_fail(struct backup_reading *r, const struct err *err)
 
 void backup_reading_close(struct backup_reading *r)
 {
-    backup_progress_end(&r->progress);
+    progress_clear();
     backup_reader_close(&r->reader);
 }

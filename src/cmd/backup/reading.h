@@ -4,11 +4,11 @@
 
 #include "backup/restore/reader.h"
 #include "cmd/backup/common.h"
-#include "cmd/backup/progress.h"
+#include "core/cli/progress.h"
 
 struct backup_reading { /* {0} is valid for backup_reading_close; must not be moved */
     struct backup_reader reader;
-    struct backup_progress progress;
+    struct progress progress;
 };
 
 /* List the backup. scratch_dir is borrowed, and may be NULL. Nothing but progress is printed. */

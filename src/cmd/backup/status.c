@@ -44,7 +44,7 @@ static enum rc inspect_once(struct backup_inventory *i, bool all, struct backup_
         rc = backup_summarize(i->catalog, summary, err);
     if (rc == RC_OK)
         rc = backup_verify_named_metas(i->catalog, err);
-    backup_progress_end(&i->progress);
+    progress_clear();
     return rc;
 }
 

@@ -2,10 +2,10 @@
 
 #include "backup/undo/apply.h"
 #include "cmd/backup/cluster.h"
-#include "cmd/backup/progress.h"
 #include "cmd/backup/undo_report.h"
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/cli/progress.h"
 #include "core/cli/prompt.h"
 #include "core/diag/rule.h"
 
@@ -21,7 +21,7 @@ struct undoing {
     struct undo_options options;
     struct undo_plan plan;
     struct undo_report report;
-    struct backup_progress progress;
+    struct progress progress;
     struct err err;
 };
 
@@ -30,13 +30,6 @@ static void undoing_fini(struct undoing *u)
     undo_plan_fini(&u->plan);
     live_keys_fini(&u->keys);
     connect_close(&u->cluster);
-}
-
-static void show_progress(void *arg, uint64_t done, uint64_t total)
-{
-    struct backup_progress *p = arg;
-    p->total = total;
-    backup_progress_set(p, done);
 }
 
 static enum rc make_plan(struct undoing *u, struct backup_image *image)
@@ -59,9 +52,9 @@ static enum rc make_plan(struct undoing *u, struct backup_image *image)
     }
     if (rc != RC_OK)
         return rc;
-    backup_progress_begin(&u->progress, "Comparing with the cluster", "keys", u->keys.n);
+    progress_begin(&u->progress, "Comparing with the cluster", "keys", u->keys.n);
     rc = undo_plan_make(&u->cluster.calls, &u->keys, &u->options, &u->plan, &u->err);
-    backup_progress_end(&u->progress);
+    progress_clear();
     return rc;
 }
 
@@ -130,9 +123,9 @@ static int write_keys(struct undoing *u, size_t pending)
     struct err why = {0};
     for (size_t i = 0; i < u->plan.changes_n; i++)
         planned[i] = (uint8_t)u->plan.changes[i].state;
-    backup_progress_begin(&u->progress, "Writing to the cluster", "keys", pending);
+    progress_begin(&u->progress, "Writing to the cluster", "keys", pending);
     enum rc rc = undo_apply(&u->cluster.calls, &u->plan, &u->options, &why);
-    backup_progress_end(&u->progress);
+    progress_clear();
     if (!u->session->json)
         undo_report_result(&u->report, planned);
     size_t left = pending - undo_plan_count(&u->plan, UNDO_WRITTEN);
@@ -177,7 +170,7 @@ int backup_restore_to_cluster(struct backup_session *s, struct backup_image *ima
     u.cluster.calls.retry = CALLS_RETRY_RATE_LIMIT;
     u.keys.prefix = slice_str(flag_string(flags, "prefix"));
     u.options = (struct undo_options){
-        .keep_values = flag_bool(flags, "values"), .progress = show_progress, .arg = &u.progress};
+        .keep_values = flag_bool(flags, "values"), .progress = progress_report, .arg = &u.progress};
     u.report = (struct undo_report){&u.plan, u.keys.prefix, backup_image_facts(image)->revision,
                                     u.options.keep_values};
     enum rc rc = make_plan(&u, image);

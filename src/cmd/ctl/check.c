@@ -1,7 +1,7 @@
 /* check - the etcdctl commands check perf, which tests whether the cluster can handle a load, and
  * check datascale, which measures how much memory the data uses. */
 #include "cmd/ctl/inner.h"
-#include "cmd/ctl/progress.h"
+#include "core/cli/progress.h"
 #include "core/text/gotext.h"
 #include "doctor/cluster/metric.h"
 #include "etcd/client/load.h"
@@ -191,9 +191,9 @@ int cmd_check_perf(struct ctl *ctl)
     if (code != EXIT_OK)
         return code;
     (void)ctl_catch_stop(ctl); /* delete the test keys even after SIGINT or SIGTERM */
-    progress_begin(&bar, "check perf", PERF_TIME_S);
+    progress_begin(&bar, "Checking the performance", "seconds", PERF_TIME_S);
     code = run_load(ctl, &opt, &bar, &r);
-    progress_end(&bar);
+    progress_clear();
     if (code == EXIT_OK)
         code = clean_up(ctl, opt.prefix);
     if (code == EXIT_OK)
@@ -227,9 +227,9 @@ static int measure(struct ctl *ctl, const struct load_options *opt, struct load_
            "concurrent clients].\n",
            opt->puts, SCALE_KEY + SCALE_VALUE, opt->clients);
     fflush(stdout);
-    progress_begin(&bar, "check datascale", opt->puts);
+    progress_begin(&bar, "Writing", "keys", opt->puts);
     code = run_load(ctl, opt, &bar, r);
-    progress_end(&bar);
+    progress_clear();
     if (code == EXIT_OK)
         code = memory_of(ctl, "after", &after);
     int cleaned = clean_up(ctl, opt->prefix);

@@ -23,7 +23,6 @@ lib = static_library(folder.underscorify(), files(
   'password.c',
   'print.c',
   'process.c',
-  'progress.c',
   'role.c',
   'snapshot.c',
   'targets.c',

@@ -2,15 +2,14 @@
  * other snapshot commands work offline on such files. */
 #include "etcd/client/snapshot.h"
 #include "cmd/ctl/print.h"
-#include "cmd/ctl/progress.h"
+#include "core/cli/progress.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
 static void show_progress(void *bar, uint64_t received, uint64_t remaining)
 {
-    progress_total(bar, received + remaining);
-    progress_set(bar, received);
+    progress_report(bar, received, received + remaining);
 }
 
 static int save(struct ctl *ctl, const char *path)
@@ -23,9 +22,9 @@ static int save(struct ctl *ctl, const char *path)
                                 .deadline_ns = limited ? ctl_deadline(ctl) : BLOCKING_FOREVER,
                                 .progress = show_progress,
                                 .arg = &bar};
-    progress_begin(&bar, "snapshot", 0);
+    progress_begin(&bar, "Receiving the snapshot", NULL, 0);
     enum rc rc = client_snapshot_save(&s, path);
-    progress_end(&bar);
+    progress_clear();
     if (s.call_failed)
         return ctl_call_failed(ctl, EXIT_INTERRUPTED,
                                s.started ? "could not write snapshot: %s" : NULL);

@@ -1,6 +1,7 @@
 #include "cmd/data/import.h"
 
 #include "cmd/common/cmd.h"
+#include "core/cli/progress.h"
 #include "etcd/conf/source.h"
 #include "server/datadir/convert.h"
 #include "server/run/etcd_peers.h"
@@ -10,13 +11,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
-
-static void show_progress(void *arg, uint64_t done, uint64_t bytes)
-{
-    (void)arg;
-    fprintf(stderr, "\r%3.0f %% of %" PRIu64 " MiB", 100.0 * (double)done / (double)(bytes | 1),
-            bytes >> 20);
-}
 
 enum rc import_bump(const struct flag_values *flags, struct restore_options *opt, struct err *err)
 {
@@ -49,18 +43,18 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
 {
     struct conf conf = {0};
     AUTO(buf_fini) struct buf warnings = {0};
-    bool talk = isatty(STDERR_FILENO);
+    struct progress progress;
     enum rc rc = load_conf(argc, argv, &conf, err);
-    if (talk)
-        opt->import.progress = show_progress;
+    progress_begin(&progress, "Importing", NULL, 0);
+    opt->import.progress = progress_report;
+    opt->import.arg = &progress;
     opt->warnings = &warnings;
     bool converts = rc == RC_OK && opt->may_convert && convert_applies(conf.data_dir, opt->path);
     if (converts)
         rc = etcd_peers_check_stopped(opt->path, err);
     if (rc == RC_OK)
         rc = (converts ? convert_run : restore_snapshot)(&conf, opt, out, err);
-    if (talk && rc == RC_OK)
-        fprintf(stderr, "\r%*s\r", 40, "");
+    progress_clear();
     if (rc == RC_OK)
         import_print_data_dir(&conf);
     if (rc == RC_OK && converts)
@@ -68,6 +62,7 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
     if (rc == RC_OK && warnings.n > 0)
         fwrite(warnings.p, 1, warnings.n, stderr);
     opt->warnings = NULL;
+    opt->import.progress = NULL;
     conf_fini(&conf);
     return rc;
 }

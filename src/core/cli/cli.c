@@ -4,6 +4,7 @@
 #include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/cli/help.h"
+#include "core/cli/progress.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@ static void print_error_line(const char *before, const char *text)
     buf_append_str(&line, before);
     append_shown(&line, text);
     buf_append_u8(&line, '\n');
+    progress_clear();
     fflush(stdout);
     cli_print(&line, stderr);
 }
@@ -237,6 +239,7 @@ int cli_close(struct cli *cli, int status)
 
 void cli_print(struct buf *text, FILE *to)
 {
+    progress_clear();
     if (text->n > 0)
         fwrite(text->p, 1, text->n, to);
     buf_fini(text);

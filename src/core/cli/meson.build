@@ -7,6 +7,7 @@ lib = static_library(folder.underscorify(), files(
   'help.c',
   'input.c',
   'password.c',
+  'progress.c',
   'prompt.c',
   'screen.c',
   'table.c',

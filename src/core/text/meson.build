@@ -13,6 +13,7 @@ lib = static_library(folder.underscorify(), files(
   'no_proxy.c',
   'outbound.c',
   'percent.c',
+  'progress_text.c',
   'shell_quote.c',
   'time_span.c',
   'time_text.c',

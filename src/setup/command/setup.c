@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/cli/progress.h"
 #include "core/cli/prompt.h"
 #include "core/os/clock.h"
 #include "core/text/shell_quote.h"
@@ -61,6 +62,7 @@ void setup_say(const char *fmt, ...)
     va_start(args, fmt);
     AUTO(mem_free_at) char *line = format_escaped(fmt, args);
     va_end(args);
+    progress_clear();
     puts(line);
     fflush(stdout);
 }

@@ -1,6 +1,7 @@
 #include "setup/import/import_live.h"
 
 #include "core/base/mem.h"
+#include "core/cli/progress.h"
 #include "core/os/process.h"
 #include "db/snapshot/follow.h"
 #include "etcd/client/snapshot.h"
@@ -27,9 +28,9 @@ struct live {
     struct client_watch *watch;
     struct timer tick;
     unsigned ticks;
+    struct progress progress;
     size_t leases; /* number of leases copied at the end */
     int signals;   /* signalfd for the stop signals */
-    bool talk;     /* stderr is a terminal */
     enum rc rc;    /* first error from on_tick */
     struct err *err;
 };
@@ -38,10 +39,7 @@ struct live {
 
 static void show_progress(void *arg, uint64_t received, uint64_t remaining)
 {
-    const struct live *v = arg;
-    (void)received;
-    if (v->talk)
-        fprintf(stderr, "\rsnapshot: %" PRIu64 " MiB left   ", remaining >> 20);
+    progress_report(arg, received, received + remaining);
 }
 
 static enum rc receive(struct live *v, int fd)
@@ -50,7 +48,8 @@ static enum rc receive(struct live *v, int fd)
     struct client_snapshot s = {.calls = &v->remote.calls,
                                 .deadline_ns = BLOCKING_FOREVER,
                                 .progress = show_progress,
-                                .arg = v};
+                                .arg = &v->progress};
+    progress_begin(&v->progress, "Receiving the snapshot", NULL, 0);
     enum rc rc = RC_AGAIN;
     for (size_t left = client_endpoint_count(v->remote.calls.client); rc == RC_AGAIN && left > 0;
          left--) {
@@ -74,13 +73,16 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
     unlink(path);
     AUTO(mem_free_at) char *nameless = mem_printf("/proc/self/fd/%d", fd);
     AUTO(buf_fini) struct buf warnings = {0};
-    const struct restore_options restore = {.path = nameless, .warnings = &warnings};
+    const struct restore_options restore = {
+        .path = nameless,
+        .warnings = &warnings,
+        .import = {.progress = progress_report, .arg = &v->progress}};
     enum rc rc = receive(v, fd);
+    progress_begin(&v->progress, "Importing", NULL, 0);
     if (rc == RC_OK)
         rc = restore_snapshot(v->conf, &restore, out, v->err);
     close(fd);
-    if (rc == RC_OK && v->talk)
-        fprintf(stderr, "\r%40s\r", "");
+    progress_clear();
     if (rc == RC_OK && warnings.n > 0)
         fwrite(warnings.p, 1, warnings.n, stderr);
     return rc;
@@ -88,20 +90,19 @@ static enum rc copy_snapshot(struct live *v, struct import_result *out)
 
 /* ---- Following the source's changes ---- */
 
-static void report(const struct live *v)
+static void report(struct live *v)
 {
+    AUTO(buf_fini) struct buf line = {0};
     int64_t revision = follow_revision(v->follow);
     int64_t source = client_watch_server_revision(v->watch);
     int64_t behind = source > revision ? source - revision : 0;
-    if (v->remote.calls.lost.rc != RC_OK) {
-        fprintf(stderr, "%srevision %" PRId64 ", source unreachable: %s%s", v->talk ? "\r" : "",
-                revision, v->remote.calls.lost.text, v->talk ? "   " : "\n");
-        return;
-    }
-    fprintf(stderr,
-            v->talk ? "\rrevision %" PRId64 ", %" PRId64 " behind   "
-                    : "revision %" PRId64 ", %" PRId64 " behind\n",
-            revision, behind);
+    buf_printf(&line, "revision %" PRId64 ", ", revision);
+    if (v->remote.calls.lost.rc != RC_OK)
+        buf_printf(&line, "source unreachable: %s", v->remote.calls.lost.text);
+    else
+        buf_printf(&line, "%" PRId64 " behind", behind);
+    v->progress.shown_ns = 0; /* the ticks set the pace, because following can last for days */
+    progress_show(&v->progress, buf_slice(&line));
 }
 
 static void on_tick(struct timer *t)
@@ -110,7 +111,7 @@ static void on_tick(struct timer *t)
     if (v->rc == RC_OK)
         v->rc = follow_flush(v->follow, v->err);
     client_watch_request_progress(v->watch);
-    if (v->talk || v->ticks++ % REPORT_TICKS == 0)
+    if (v->progress.terminal || v->ticks++ % REPORT_TICKS == 0)
         report(v);
     timer_start(v->remote.loop.timers, t, blocking_now_ns() + TICK_NS);
 }
@@ -225,8 +226,7 @@ static enum rc replicate_changes(struct live *v)
         rc = copy_leases(v);
     timer_stop(v->remote.loop.timers, &v->tick);
     client_watch_free(v->watch);
-    if (v->talk)
-        fprintf(stderr, "\r%40s\r", "");
+    progress_clear();
     return rc;
 }
 
@@ -257,8 +257,7 @@ static enum rc follow_stored(struct live *v, struct import_result *out)
 enum rc import_live(const struct conf *conf, const struct import_live_options *opt,
                     struct import_result *out, struct err *err)
 {
-    struct live v = {
-        .opt = opt, .conf = conf, .talk = isatty(STDERR_FILENO), .signals = -1, .err = err};
+    struct live v = {.opt = opt, .conf = conf, .signals = -1, .err = err};
     v.remote.on_lost = import_report_lost;
     enum rc rc = connect_open_urls(&v.remote, opt->from, &opt->who, err);
     if (rc == RC_OK)
@@ -279,6 +278,7 @@ enum rc import_live(const struct conf *conf, const struct import_live_options *o
 
 void import_report_lost(const char *why)
 {
+    progress_clear();
     fprintf(stderr, "moat: %s; trying again every second\n", why);
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/base/mem.h"
 #include "core/base/text.h"
+#include "core/cli/progress.h"
 #include "etcd/client/client.h"
 #include "etcd/client/v2_keys.h"
 #include "etcd/conf/cluster.h"
@@ -13,7 +14,6 @@
 #include <unistd.h>
 
 #define POLL_MS         20u /* interval between polls of a starting server */
-#define PROGRESS_MS     200u
 #define IN_ORDER_DIGITS 20u
 
 /* The source or destination server, and the v2 nodes read from it. */
@@ -37,8 +37,7 @@ struct copying {
     struct conf *conf;
     struct temp_server server;
     size_t expired; /* number of keys that expired before they were written */
-    /* Time of the next progress update, or BLOCKING_FOREVER if there is no terminal. */
-    uint64_t progress_ns;
+    struct progress progress;
     struct err *err;
 };
 
@@ -270,14 +269,6 @@ static enum rc finish_write(struct copying *c, struct slot *slot)
     return describe_failure(c, &c->to, rc, slot->node->key);
 }
 
-static void show_progress(struct copying *c, size_t done)
-{
-    if (blocking_now_ns() < c->progress_ns)
-        return;
-    fprintf(stderr, "\r%3zu %% of %zu keys and directories", 100 * done / c->from.n, c->from.n);
-    c->progress_ns = blocking_deadline(PROGRESS_MS);
-}
-
 /* Call `write` for every node. Many writes run concurrently, so that they share the server's disk
  * syncs. */
 static enum rc write_all(struct copying *c,
@@ -299,7 +290,7 @@ static enum rc write_all(struct copying *c,
             busy |= s->call != NULL;
         }
         if (busy && rc == RC_OK) {
-            show_progress(c, next);
+            progress_set(&c->progress, next);
             (void)blocking_loop_wait(&c->to.loop, BLOCKING_FOREVER, -1);
         }
     }
@@ -426,14 +417,12 @@ static enum rc write_copy(struct copying *c, const char *urls)
         rc = check_destination(c);
     if (rc != RC_OK)
         return rc;
-    bool talk = isatty(STDERR_FILENO);
-    c->progress_ns = talk ? 0 : BLOCKING_FOREVER;
+    progress_begin(&c->progress, "Writing", "keys and directories", c->from.n);
     rc = write_all(c, write_leaf);
-    c->progress_ns = BLOCKING_FOREVER;
-    if (talk)
-        fprintf(stderr, "\r%*s\r", 50, "");
+    progress_begin(&c->progress, "Setting the TTLs", "keys and directories", c->from.n);
     if (rc == RC_OK)
         rc = write_all(c, write_time);
+    progress_clear();
     if (rc != RC_OK)
         fprintf(stderr,
                 "moat: the import is incomplete; run the same command again to resume it\n");

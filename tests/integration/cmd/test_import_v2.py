@@ -6,6 +6,7 @@ import os
 import pty
 import subprocess
 import threading
+import time
 import types
 import urllib.parse
 import urllib.request
@@ -114,9 +115,13 @@ def _(scratch):
 @test("the keys share a few connections, also if those are closed now and then; a terminal sees progress")
 def _(scratch):
     def act(request):
+        if request.command == "PUT" and not slow.is_set():  # a short import shows no progress
+            time.sleep(0.25)
+            slow.set()
         last = len(target.seen) % 100 == 0
         request.answer('{"node":{"dir":true}}', **({"Connection": "close"} if last else {}))
 
+    slow = threading.Event()
     source, target = Mock(scratch), Mock(scratch, act)
     target.server.socket.listen(64)
     keys = [{"key": f"/{i}", "value": "v"} for i in range(400)]
@@ -126,7 +131,7 @@ def _(scratch):
                    env=plain_environment(), stdout=subprocess.DEVNULL, stderr=terminal, timeout=120)
     os.close(terminal)
     with open(screen, "rb", buffering=0) as shown:
-        has(shown.read(4096), b" % of 400 keys and directories")
+        has(shown.read(4096), b" of 400 keys and directories (")
     same(sorted(path for method, path, *_ in target.seen if method == "PUT"),
          sorted(f"/v2/keys{key['key']}?prevExist=false" for key in keys))
     check(len(target.connections) < 100, len(target.connections))

@@ -11,7 +11,6 @@ foreach name : [
   'lock',
   'maintenance',
   'member',
-  'progress',
   'role',
   'snapshot',
   'txn',

@@ -6,6 +6,7 @@ foreach name : [
   'flags',
   'help',
   'input',
+  'progress',
   'screen',
   'table',
   'time_arg',
