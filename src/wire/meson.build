@@ -1,5 +1,6 @@
 lib = static_library(folder.underscorify(), files(
   'backup_report.c',
+  'catch_up.c',
   'etcd.c',
   'json_decode.c',
   'json_encode.c',

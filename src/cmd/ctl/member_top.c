@@ -24,6 +24,7 @@ struct row {
     const struct survey_server *server;      /* NULL if the member has never started */
     const struct pb_status_response *status; /* NULL if there was no answer */
     const struct tracker_member *measured;   /* NULL if there was no answer */
+    const struct catch_up *joining;          /* NULL unless the member is joining */
 };
 
 struct cluster_view {
@@ -80,7 +81,7 @@ static void add_row(struct cluster_view *v, const struct survey_member *m, uint6
 {
     const struct survey_server *s = m->server;
     struct row *row = &v->rows[v->n++];
-    *row = (struct row){m->listed, s};
+    *row = (struct row){m->listed, s, .joining = m->joining};
     if (!s || !(s->reach == SURVEY_ANSWERED || (s->suspended && s->id != 0)))
         return;
     row->status = &s->status;
@@ -201,11 +202,30 @@ static void append_heading(const struct cluster_view *v, struct buf *out)
     buf_append_str(out, "\n\n");
 }
 
+/* JSON keeps the released values of role(). */
+static const char *shown_role(const struct row *row)
+{
+    if (!row->joining || row->status)
+        return role(row);
+    return row->joining->stalled_s > 0 ? "stalled" : "joining";
+}
+
+/* The progress is too long for a cell, so it follows the table. */
+static void append_progress(const struct row *row, struct buf *out)
+{
+    text_append_shown(row->member->name, out);
+    if (row->member->name.n == 0)
+        buf_printf(out, "%" PRIx64, row->member->id);
+    buf_append_str(out, row->joining->stalled_s > 0 ? " has " : " is ");
+    catch_up_describe(row->joining, out);
+    buf_append_u8(out, '\n');
+}
+
 static void append_row(const struct cluster_view *v, const struct row *row, struct text_table *b)
 {
     const struct pb_status_response *status = row->status;
     text_append_shown(row->member->name, table_cell(b));
-    buf_append_str(table_cell(b), role(row));
+    buf_append_str(table_cell(b), shown_role(row));
     buf_printf(table_cell(b), "%" PRIx64, row->member->id);
     struct buf *term = table_cell(b);
     if (status && !row->server->status_denied)
@@ -224,8 +244,9 @@ static void append_row(const struct cluster_view *v, const struct row *row, stru
     if (status)
         go_size((uint64_t)status->db_size, size);
     buf_append_str(table_cell(b), alarms(v, row));
-    text_append_shown(row->member->client_urls_n ? row->member->client_urls[0]
-                                                 : slice_str(status ? "" : "not started"),
+    text_append_shown(row->member->client_urls_n
+                          ? row->member->client_urls[0]
+                          : slice_str(status || row->joining ? "" : "not started"),
                       table_cell(b));
 }
 
@@ -250,6 +271,12 @@ static void append_table(const struct ctl *ctl, const struct cluster_view *v, st
     else
         table_columns_within(&b, table_terminal_width(), out);
     table_fini(&b);
+    for (size_t i = 0, shown = 0; i < v->n; i++) {
+        if (!v->rows[i].joining)
+            continue;
+        buf_append_str(out, shown++ == 0 ? "\n" : "");
+        append_progress(&v->rows[i], out);
+    }
 }
 
 /* Write the rows as JSON, with unformatted numbers. Unknown values are omitted. */

@@ -279,7 +279,7 @@ static const struct diag_rule split_rules[] = {
      "all endpoints must be members of one cluster; otherwise clients see different data",
      "list only the members of one cluster as endpoints, such as {who}; to join single servers "
      "into one cluster, follow \"From single servers to a cluster\" in "
-     "docs/howto/secure-cluster.md",
+     "docs/howto/manual-cluster.md",
      STATE},
 };
 
@@ -416,6 +416,9 @@ void examine_endpoints(struct exam *e)
 {
     for (size_t i = 0; i < e->r->servers_n; i++) {
         const struct survey_server *s = &e->r->servers[i];
+        const struct survey_member *m = exam_member_at(e, s);
+        if (m && m->joining) /* the rules about members know more */
+            continue;
         /* The client directory of an outbound member has that member's loopback URL. */
         if (is_outdated(e, s) && url_is_loopback(slice_str(s->url)) && e->layout.outbound)
             rule_report_skipped(e->report, s->url, "%s", s->cause);

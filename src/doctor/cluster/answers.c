@@ -368,6 +368,35 @@ static void find_server(const struct survey_result *r, struct survey_member *m)
         m->cause = m->server->cause;
 }
 
+/* A former leader may still report a transfer that has ended, so the liveliest report counts. */
+static void find_joining(struct arena *arena, const struct survey_result *r,
+                         struct survey_member *m)
+{
+    struct catch_up *best = NULL;
+    for (size_t i = 0; m->listed->client_urls_n == 0 && i < r->servers_n; i++) {
+        const struct survey_server *s = &r->servers[i];
+        struct catch_up c;
+        if ((r->reference && !in_same_cluster(r->reference, s)) ||
+            !catch_up_find(s->metrics, m->listed->id, &c))
+            continue;
+        if (!best || c.stalled_s < best->stalled_s ||
+            (c.stalled_s == best->stalled_s && s->is_leader)) {
+            best = arena_zalloc(arena, sizeof(*best));
+            *best = c;
+        }
+    }
+    if (!best)
+        return;
+    AUTO(buf_fini) struct buf text = {0};
+    struct pb_member *named = arena_zalloc(arena, sizeof(*named));
+    *named = *m->listed;
+    named->name = named->name.n > 0 ? named->name : best->name;
+    catch_up_describe(best, &text);
+    m->listed = named;
+    m->joining = best;
+    m->cause = m->answered ? "" : arena_string(arena, buf_slice(&text));
+}
+
 static void find_leader(struct survey_result *r)
 {
     uint64_t term = 0;
@@ -420,6 +449,7 @@ struct survey_member *answers_describe_cluster(const struct pb_member_list_respo
         struct survey_member *m = &members[i];
         m->listed = &list->members[i];
         find_server(out, m);
+        find_joining(arena, out, m);
         out->voters += !m->listed->is_learner;
         out->voters_answering += !m->listed->is_learner && m->answered;
         if (m->answered && m->server->status.raft_index > committed)

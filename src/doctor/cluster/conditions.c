@@ -76,7 +76,9 @@ static bool has_just_started(const struct survey_result *r, size_t i)
     const struct survey_member *m = &r->members[i];
     int64_t started_s =
         m->answered ? metric_find_count(m->server->metrics, "process_start_time_seconds") : 0;
-    return started_s > 0 && llabs(r->now_s - started_s) <= CONDITIONS_SETTLE_S;
+    /* A transfer saturates a joining member's links, and installing a snapshot closes them. */
+    return survey_is_catching_up(m) ||
+           (started_s > 0 && llabs(r->now_s - started_s) <= CONDITIONS_SETTLE_S);
 }
 
 static void read_link(const struct survey_result *r, const struct metric_line *s,

@@ -19,7 +19,7 @@ static bool has_lost_data(const void *subject, struct rule_values *w)
                         say(s->e, "member %" PRIx64 " has lost data", s->member->listed->id))
             .n == 0)
         return false;
-    w->fix = mem_printf("%s  # only if its current data directory cannot be put back",
+    w->fix = mem_printf("put its current data directory back; if that is impossible: %s",
                         say_replace(s->e, s->member));
     return true;
 }
@@ -35,6 +35,18 @@ static bool is_refused_by_peers(const void *subject, struct rule_values *w)
         return false;
     WORD(w->got, "%s", cause);
     w->fix = mem_strdup(fix);
+    return true;
+}
+
+static bool has_stalled(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    if (!s->member->joining || s->member->answered)
+        return false;
+    WORD(w->got, "%s", s->member->cause);
+    w->fix = mem_printf("%s  # if the member is not wanted: %s member remove %" PRIx64,
+                        say_on_host(s->e, s->member, "moat doctor"), say_ctl(s->e),
+                        s->member->listed->id);
     return true;
 }
 
@@ -241,6 +253,9 @@ static const struct diag_rule member_rules[] = {
      .last = true},
     {"peer-refused", is_refused_by_peers, "members refuse each other: {got}", PEER_REFUSED_RULE,
      "{fix}", STATE, .last = true},
+    {"member-not-ready", has_stalled, "the member began to join, but has {got}",
+     "a member serves clients only after it has caught up with the leader", "{fix}", STATE,
+     .last = true},
     {"member-not-started", has_never_started,
      "the member is listed with the peer URL {got}, but has never started{want}",
      "an added voter counts towards the quorum even before it starts", "{fix}", STATE,
@@ -308,8 +323,8 @@ static bool has_even_voters(const void *subject, struct rule_values *w)
     const struct survey_member *follower = NULL;
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
-        if (m->listed->is_learner &&
-            (!r->learner_marks || slice_is(survey_learner_mark(e->r, m->listed), "waiting")))
+        if (m->listed->is_learner && (!r->learner_marks || m->joining ||
+                                      slice_is(survey_learner_mark(e->r, m->listed), "waiting")))
             return false; /* the cluster is growing */
         if (!m->listed->is_learner && m->listed->id != r->leader)
             follower = m;
@@ -400,6 +415,8 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
+    if (m->joining)
+        return survey_is_catching_up(m);
     return exam_refuses_client(e, m) || unmarked || is_behind_broken_link(e, m) ||
            exam_is_hidden(e, m) || (exam_lacks_relay(e, m) && !exam_expects_relay(e)) ||
            (m->listed->is_learner && exam_has_members_file(e)) ||
@@ -415,6 +432,8 @@ void examine_members(struct exam *e)
     bool *failed = arena_zalloc(e->texts, e->r->members_n * sizeof(*failed));
     for (size_t i = 0; i < e->r->members_n; i++) {
         const struct survey_member *m = &e->r->members[i];
+        if (survey_is_catching_up(m) && !m->answered)
+            rule_report_skipped(e->report, say_place(e, m), "it is joining, and is %s", m->cause);
         if (!is_exempt(e, m))
             failed[i] = !rule_apply(member_rules, ARRAY_LEN(member_rules), e->about,
                                     &(struct subject){e, m, m->server}, say_place(e, m), e->report);

@@ -80,13 +80,22 @@ static void ask_members(struct target *t)
     target_ask(t, ASK_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
 }
 
+/* Only the metrics show whether a member without a client URL is receiving data. */
+static bool may_have_joiner(const struct pb_member_list_response *list)
+{
+    for (size_t i = 0; list && i < list->members_n; i++)
+        if (list->members[i].client_urls_n == 0)
+            return true;
+    return false;
+}
+
 void questions_ask_server(struct target *t, enum survey_depth depth)
 {
     const struct question *status = &t->questions[ASK_STATUS];
     target_ask(t, ASK_STATUS, METHOD_STATUS, &(struct pb_status_request){0});
     ask_members(t);
     if (depth >= SURVEY_METRICS || t->shared->opt->with_metrics || question_is_denied(status) ||
-        target_was_dropped(t))
+        target_was_dropped(t) || may_have_joiner(t->questions[ASK_MEMBERS].response))
         target_fetch_metrics(t);
     if (depth >= SURVEY_METRICS && (status->response || question_is_denied(status)))
         ask_read(t, status->response);

@@ -13,6 +13,7 @@
 
 #include "pki/doctor/tls.h"
 #include "setup/connect/settings.h"
+#include "wire/catch_up.h"
 
 #define SURVEY_SERVERS_MAX 64u   /* URLs that one run contacts */
 #define SURVEY_TIMEOUT_MS  1400u /* default time limit of a run; twice that with SSH logins */
@@ -124,10 +125,19 @@ struct survey_member {
     bool answered;     /* `server` is this member, and has answered */
     const char *cause; /* why not; otherwise "" */
     uint64_t lag;      /* committed entries that the member has not applied */
+    /* The progress of a member that is joining, or NULL. Members of earlier releases report none.
+     * Unless the member has answered, `cause` describes the progress. */
+    const struct catch_up *joining;
     /* Thorough: handshakes with its first peer URL if it runs etcd or some member is cut off;
      * otherwise NULL. */
     const struct doctor_link *peer_link;
 };
+
+/* Return true if the member is joining and has not stalled. Its silence is then no fault. */
+static inline bool survey_is_catching_up(const struct survey_member *m)
+{
+    return m->joining && m->joining->stalled_s == 0;
+}
 
 struct survey_result {
     bool routed; /* the members are reached through their own sshd, as after `moat init --ssh` */

@@ -213,6 +213,8 @@ static const struct {
 } roles[] = {
     [VIEW_UNREACHABLE] = {"Unreachable", VERDICT_BAD},
     [VIEW_NOT_STARTED] = {"Not started", VERDICT_WARNING},
+    [VIEW_JOINING] = {"Joining", VERDICT_GOOD},
+    [VIEW_STALLED] = {"Stalled", VERDICT_WARNING},
     [VIEW_SUSPENDED] = {"Suspended", VERDICT_BAD},
     [VIEW_NO_LEADER] = {"No leader", VERDICT_WARNING},
     [VIEW_LEADER] = {"Leader", VERDICT_GOOD},
@@ -287,7 +289,8 @@ static void append_member(const struct view *v, const struct view_member *m, str
         append_label(level, roles[m->role].name, out);
     }
     buf_append_str(out, "</td>");
-    if (m->role == VIEW_UNREACHABLE || m->role == VIEW_NOT_STARTED || m->role == VIEW_SUSPENDED)
+    if (m->role == VIEW_UNREACHABLE || m->role == VIEW_NOT_STARTED || m->role == VIEW_SUSPENDED ||
+        m->role == VIEW_JOINING || m->role == VIEW_STALLED)
         append_cause(m, v->sampled_s, out);
     else
         append_measurements(v, m, out);

@@ -176,6 +176,8 @@ static void add_member(struct tracker *t, const struct survey_result *r,
                                 .outbound = layout_is_outbound(m->listed)};
     if (r->learner_marks)
         slot->standby = slice_is(survey_learner_mark(r, m->listed), "standby");
+    if (m->joining)
+        row->role = survey_is_catching_up(m) ? VIEW_JOINING : VIEW_STALLED;
     if (s && s->suspended)
         row->role = VIEW_SUSPENDED;
     if (!s || !m->answered)
@@ -237,7 +239,7 @@ static void list_members(struct tracker *t, const struct survey_result *r, struc
 
 static void count_members(const struct survey_result *r, struct view *v)
 {
-    v->answering = v->unreachable = v->voters_working = 0;
+    v->answering = v->unreachable = v->voters_working = v->voters_joining = v->stalled = 0;
     v->no_space = v->corrupt = v->tls = false;
     for (size_t i = 0; i < r->servers_n; i++) {
         const struct survey_server *s = &r->servers[i];
@@ -250,7 +252,9 @@ static void count_members(const struct survey_result *r, struct view *v)
     }
     for (size_t i = 0; i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
-        v->unreachable += m->server && !m->answered;
+        v->unreachable += m->server && !m->answered && !m->joining;
+        v->voters_joining += survey_is_catching_up(m) && !m->answered && !m->listed->is_learner;
+        v->stalled += m->joining && !survey_is_catching_up(m);
         v->voters_working +=
             m->server && m->answered && m->server->has_leader && !m->listed->is_learner;
     }

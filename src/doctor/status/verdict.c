@@ -21,6 +21,9 @@ static struct verdict counted(const struct view *v, enum verdict_level level, co
     else if (v->voters == 1 && v->voters_answering == 1)
         snprintf(out.detail, sizeof(out.detail), "%s%sThe cluster has a single voting member.",
                  first, space);
+    else if (v->voters_joining > 0 && v->voters_answering + v->voters_joining == v->voters)
+        snprintf(out.detail, sizeof(out.detail), "%s%sOf %zu voting members, %zu %s still joining.",
+                 first, space, v->voters, v->voters_joining, v->voters_joining == 1 ? "is" : "are");
     else if (v->voters_answering == v->voters)
         snprintf(out.detail, sizeof(out.detail), "%s%sAll %zu voting members answer.", first, space,
                  v->voters);
@@ -77,10 +80,12 @@ static struct verdict degraded(const struct view *v)
         snprintf(margin, sizeof(margin), "The cluster still reports a leader.");
     struct verdict out = counted(v, VERDICT_WARNING, "Degraded", margin);
     size_t cut_off = v->voters_answering - v->voters_working;
-    size_t n = v->unreachable ? v->unreachable : cut_off ? cut_off : v->voters - v->voters_working;
+    size_t absent = v->stalled ? v->stalled : v->voters - v->voters_working - v->voters_joining;
+    size_t n = v->unreachable ? v->unreachable : cut_off ? cut_off : absent;
     snprintf(out.consequence, sizeof(out.consequence), "%zu member%s %s.", n, html_plural(n),
              v->unreachable ? (n == 1 ? "is unreachable" : "are unreachable")
              : cut_off      ? (n == 1 ? "has no leader" : "have no leader")
+             : v->stalled   ? (n == 1 ? "has stalled while joining" : "have stalled while joining")
                             : (n == 1 ? "has not started" : "have not started"));
     return out;
 }
@@ -117,7 +122,9 @@ struct verdict verdict_of(const struct view *v)
         return failing(v, "Out of space", "The NOSPACE alarm is active.");
     if (v->voters == 0)
         return counted(v, VERDICT_UNKNOWN, "Serving", "The cluster has a leader.");
-    if (v->unreachable > 0 || v->voters_working < v->voters)
+    if (v->unreachable + v->stalled > 0 || v->voters_working + v->voters_joining < v->voters)
         return degraded(v);
+    if (v->voters_working < quorum(v))
+        return failing(v, "No quorum", "");
     return v->network.failed_disks + v->network.broken_links > 0 ? impaired(v) : healthy(v);
 }

@@ -22,6 +22,8 @@
 enum view_role {
     VIEW_UNREACHABLE,
     VIEW_NOT_STARTED, /* added to the cluster, but never started */
+    VIEW_JOINING,     /* receives its first copy of the data */
+    VIEW_STALLED,     /* was joining, but makes no progress */
     VIEW_SUSPENDED,   /* during a switch from etcd */
     VIEW_NO_LEADER,   /* answers, but knows no leader */
     VIEW_LEADER,
@@ -202,6 +204,8 @@ struct view {
     size_t unreachable; /* members that have started before and do not answer */
     size_t voters;      /* 0 if the member list is unknown */
     size_t voters_answering;
+    size_t voters_joining; /* voters that do not answer yet, but are receiving data */
+    size_t stalled;        /* joining members that make no progress */
     size_t voters_working; /* voters that answer and know a leader */
     bool has_leader;
     bool no_space; /* alarms */

@@ -36,10 +36,13 @@ void peer_hello_encode(const struct peer_hello *h, struct buf *out)
     buf_append_u8(out, h->for_state);
     buf_append_u8(out, (uint8_t)h->level);
     buf_append_u8(out, (uint8_t)h->founding_level);
-    if (h->instance)
+    bool starting = h->instance && h->starting;
+    if (h->instance || h->name.n > 0)
         buf_append_u64(out, h->instance);
-    if (h->instance && h->starting)
-        buf_append_u8(out, 1);
+    if (starting || h->name.n > 0)
+        buf_append_u8(out, starting);
+    if (h->name.n > 0)
+        put_text(out, h->name);
     frame_end(out, begun);
 }
 
@@ -55,7 +58,10 @@ enum rc peer_hello_decode(struct slice in, struct peer_hello *out)
     out->for_state = rd_u8(&r) != 0;
     take_levels(&r, &out->level, &out->founding_level);
     out->instance = r.in.n >= sizeof(out->instance) ? rd_u64(&r) : 0;
-    out->starting = out->instance && r.in.n > 0 && (rd_u8(&r) & 1);
+    out->starting = r.in.n > 0 && (rd_u8(&r) & 1) && out->instance;
+    struct rd rest = r; /* an incomplete name is ignored */
+    struct slice name = take_text(&rest);
+    out->name = rest.failed ? (struct slice){0} : name;
     return r.failed ? RC_MALFORMED : RC_OK;
 }
 

@@ -37,6 +37,8 @@ struct peer_hello {
     /* As in struct peers_options; 0 unless the sender is outbound or dials through SSH. */
     uint64_t instance;
     bool starting; /* see clone_is_starting; sent only with an instance */
+    /* The name of a joining member, which the member list does not have yet; otherwise empty. */
+    struct slice name;
 };
 
 enum peer_refusal {

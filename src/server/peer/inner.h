@@ -7,6 +7,7 @@
 #include "core/base/frames.h"
 #include "db/member/peer_stats.h"
 #include "server/peer/hello.h"
+#include "server/peer/joiners.h"
 #include "server/peer/lan.h"
 #include "server/peer/peers.h"
 #include "server/peer/removal.h"
@@ -53,6 +54,7 @@ struct peers {
     struct backoff backoff;  /* delay after a snapshot could not be stored */
     unsigned silent_sources; /* number of peers that did not send a database for a repair */
     struct peer_stats_table peer_stats_table;
+    struct joiners joiners;
     struct pins *pins; /* the pinned member keys; NULL until a key is checked */
     struct removal removal;
     uint64_t led_ns; /* when entries or a heartbeat last came from the leader */

@@ -5,6 +5,7 @@ lib = static_library(folder.underscorify(), files(
   'contacts.c',
   'hello.c',
   'identity.c',
+  'joiners.c',
   'lan.c',
   'names.c',
   'newcomer.c',

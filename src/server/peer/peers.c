@@ -148,6 +148,7 @@ void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, stru
     AUTO(mem_free_at) char *urls = peers_own_urls(p);
     bool hides_source = opt->through_ssh || p->is_outbound;
     const struct member_support own = member_support(opt->member, opt->self);
+    const char *name = opt->name && joiners_is_joining(p, opt->self) ? opt->name : "";
     buf_append_str(out, PEER_PREFACE);
     peer_hello_encode(&(struct peer_hello){.oldest = PEER_VERSION_OLDEST,
                                            .newest = PEER_VERSION_NEWEST,
@@ -157,6 +158,7 @@ void peers_append_hello(const struct peers *p, uint64_t to, bool for_state, stru
                                            .urls = slice_str(urls),
                                            .instance = hides_source ? opt->instance : 0,
                                            .starting = clone_is_starting(opt->member),
+                                           .name = slice_of(name, strnlen(name, JOINERS_NAME_MAX)),
                                            .for_state = for_state,
                                            .level = own.level,
                                            .founding_level = own.founding},
@@ -240,6 +242,7 @@ void peers_turn(struct peers *p)
 {
     struct wanted v[PEERS_MAX];
     uint64_t now = member_peers_version(p->opt.member);
+    joiners_turn(p);
     if (now == p->seen)
         return;
     p->seen = now;
@@ -302,6 +305,7 @@ void peers_reconnect_to(struct peers *p, uint64_t to)
 void peers_metrics(const struct peers *p, struct buf *out)
 {
     peer_stats_print(&p->peer_stats_table, p->opt.self, out);
+    joiners_metrics(p, out);
 }
 
 struct layer *peers_accept(struct peers *p, struct slice address, struct x509_st *certificate,

@@ -38,6 +38,7 @@ struct peers_options {
     struct member *member;
     uint64_t cluster;
     uint64_t self;
+    const char *name; /* announced while this member is joining; may be NULL */
     /* This member's peer URLs, comma-separated. Used until the member list has them. */
     const char *urls;
     struct tls *tls; /* for https URLs; NULL if TLS is not configured */

@@ -1,6 +1,7 @@
 #include "server/peer/receiver.h"
 
 #include "core/base/mem.h"
+#include "core/base/wr.h"
 #include "core/text/outbound.h"
 #include "db/member/clone.h"
 #include "db/member/conflict.h"
@@ -252,6 +253,7 @@ static enum rc take_hello(struct receiver *i, struct slice message, bool may_wai
     replace(i);
     if (i->for_state)
         return RC_OK;
+    joiners_note_name(p, h.from, h.name);
     peers_note_announced(p, h.from, h.urls);
     peers_note_hello(p, h.from, i->address, i->called_back);
     member_set_support(p->opt.member, h.from,
@@ -311,11 +313,14 @@ static bool may_stay(struct receiver *i)
 
 static void note_leader(struct receiver *i, struct slice message)
 {
-    enum { APPEND = 1 };
+    enum { APPEND = 1, COMMIT_INDEX_AT = 25 };
     struct peers *p = i->peers;
-    if (message.n > 0 && message.p[0] == APPEND &&
-        i->from == consensus_leader(member_consensus(p->opt.member)))
-        p->led_ns = env_now_ns(p->env);
+    if (message.n == 0 || message.p[0] != APPEND ||
+        i->from != consensus_leader(member_consensus(p->opt.member)))
+        return;
+    p->led_ns = env_now_ns(p->env);
+    if (message.n >= COMMIT_INDEX_AT + sizeof(uint64_t))
+        p->joiners.leader_commit = load_u64(message.p + COMMIT_INDEX_AT);
 }
 
 static enum rc take(struct receiver *i, struct slice message)

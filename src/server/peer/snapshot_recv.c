@@ -516,6 +516,7 @@ static enum rc take_part(struct snapshot_recv *f, struct slice message)
     if (at >= f->syncing.reached + TRANSFER_WINDOW_BYTES)
         return RC_LIMIT;
     f->received = (struct transfer_position){at + n, crc};
+    joiners_note_snapshot(f->peers, f->peers->opt.self, f->received.at, f->size);
     buf_append_u32(&f->waiting, (uint32_t)message.n);
     buf_append_slice(&f->waiting, message);
     resume_receiving(f);

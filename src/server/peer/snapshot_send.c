@@ -34,8 +34,9 @@ struct snapshot_send {
     enum send_state state;
     bool used; /* the follower has acknowledged this snapshot */
     struct transfer_position wanted;
-    uint64_t durable; /* bytes that the follower has synced to disk */
-    uint64_t next_ns; /* earliest time for the next send under the rate limit */
+    uint64_t received; /* bytes that the follower has confirmed */
+    uint64_t durable;  /* bytes that the follower has synced to disk */
+    uint64_t next_ns;  /* earliest time for the next send under the rate limit */
     struct timer pace;
     struct timer unused;
     bool over; /* the transfer has ended; free it once `busy` is false */
@@ -154,6 +155,7 @@ static void on_done(struct job *job)
          * snapshot_send_set_urls. */
         p->seen = UINT64_MAX;
     }
+    joiners_note_snapshot(p, s->to, s->received, s->used ? s->size : 0);
     extend_idle_timeout(s);
     resume_sending(s);
 }
@@ -309,6 +311,9 @@ enum rc snapshot_send_receive(struct snapshot_send *s, struct slice message)
         return RC_MALFORMED;
     s->used = true;
     s->durable = durable;
+    if (at > s->received)
+        joiners_note_snapshot(s->peers, s->to, at, s->size);
+    s->received = at;
     if (s->state == SEND_WAITING) {
         s->state = SEND_SEEKING;
         s->wanted = (struct transfer_position){at, crc};

@@ -211,6 +211,7 @@ void peer_transport_open(struct peer_transport *o)
                                                  .member = o->member,
                                                  .cluster = o->id->cluster_id,
                                                  .self = o->id->member_id,
+                                                 .name = o->conf->name,
                                                  .urls = o->id->address,
                                                  .tls = o->tls,
                                                  .tls_only = conf_peers_need_certificates(o->conf),

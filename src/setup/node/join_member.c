@@ -7,6 +7,7 @@
 #include "setup/node/host.h"
 #include "setup/node/join_outbound.h"
 #include "setup/node/join_plan.h"
+#include "setup/node/join_progress.h"
 #include "setup/node/joining.h"
 #include "setup/node/move.h"
 #include "setup/node/paths.h"
@@ -394,7 +395,13 @@ static enum rc catch_up(void *arg)
         return rc;
     if (!c->answered)
         rc = await_grant(c);
-    rc = handle_refusal(c, rc == RC_OK ? follow_answers(c, &c->answer) : rc);
+    if (rc == RC_OK) {
+        struct join_progress progress;
+        join_progress_start(&progress, &c->n, &c->j->loop);
+        rc = follow_answers(c, &c->answer);
+        join_progress_stop(&progress);
+    }
+    rc = handle_refusal(c, rc);
     if (rc == RC_OK && c->n.plan.outbound &&
         newcomer_list_members(c->j->newcomer, &c->s->arena, &c->members, &(struct err){0}) != RC_OK)
         c->members = (struct pb_member_list_response){0};

@@ -21,6 +21,7 @@ lib = static_library(folder.underscorify(), install_files, files(
   'join_member.c',
   'join_outbound.c',
   'join_plan.c',
+  'join_progress.c',
   'join_user.c',
   'joining.c',
   'leave.c',

@@ -18,6 +18,8 @@ OPEN_LABELS |= {"member", "link", "from", "to", "peer"}
 STATES = ("moat_member_disk_state", "moat_link_state")
 # Each method has its own series of grpc_server_started_total; in the other families any method will do.
 METHOD_LABELS = {"grpc_method", "grpc_service", "grpc_type"}
+# These exist only while a member joins, and test_join_progress.py changes them.
+JOINING = "moat_catch_up_"
 LEVELS = ("gauge", "untyped")
 
 
@@ -50,7 +52,8 @@ class Exported:
         if answer.status == 503:
             return values
         found = Families(answer.body)
-        self.families |= {name + "_count" * (kind == "histogram") for name, kind in found.types.items()}
+        self.families |= {name + "_count" * (kind == "histogram") for name, kind in found.types.items()
+                          if not name.startswith(JOINING)}
         values.update({k: v for k, v in found.values.items() if k.partition("{")[0] in self.families})
         levels = {k: v for k, v in values.items() if found.types.get(k.partition("{")[0]) in LEVELS}
         first = self.first.setdefault(program.process.pid, levels)  # counters began at 0

@@ -1,5 +1,6 @@
 foreach name : [
   'backup_report',
+  'catch_up',
   'json_decode',
   'json_encode',
   'kv_codec',

@@ -47,6 +47,23 @@ static void a_hello_survives_the_way(void **state)
     buf_fini(&bytes);
 }
 
+static void a_joining_member_announces_its_name(void **state)
+{
+    (void)state;
+    struct peer_hello said = example();
+    struct peer_hello got;
+    struct buf bytes = {0};
+    said.name = SLICE_LIT("new");
+    said.starting = true; /* meaningless without an instance */
+    peer_hello_encode(&said, &bytes);
+    struct slice body = body_of(&bytes);
+    assert_int_equal(peer_hello_decode(body, &got), RC_OK);
+    assert_true(slice_is(got.name, "new") && got.instance == 0 && !got.starting);
+    assert_int_equal(peer_hello_decode(slice_of(body.p, body.n - 1), &got), RC_OK);
+    assert_int_equal(got.name.n, 0);
+    buf_fini(&bytes);
+}
+
 static void an_answer_survives_the_way(void **state)
 {
     (void)state;
@@ -142,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_hello_survives_the_way),
+        cmocka_unit_test(a_joining_member_announces_its_name),
         cmocka_unit_test(an_answer_survives_the_way),
         cmocka_unit_test(the_bytes_are_those_of_the_format),
         cmocka_unit_test(what_is_cut_is_refused_and_what_is_added_ignored),
