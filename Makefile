@@ -86,6 +86,11 @@ soak: packages := check
 soak: setup ## run or continue the long tests, five hours or more; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
 	@exec tools/soak $(ARGS) $(ONLY)
 
+.PHONY: site
+site: packages := site
+site: setup ## write the manual to build/site as HTML, with a search that works offline
+	@tools/site/build
+
 install: packages := install
 install: build ## install the program, man pages and shell completions: make install PREFIX=/usr DESTDIR=/tmp/x SERVICES=yes
 	@$(call ninja,$(program) $(if $(wildcard man/*.md),man))

@@ -178,5 +178,9 @@ class Browser:
         self.screen((size[0], self.value("Math.ceil(document.body.offsetHeight)")), scheme, scale)
         if reloads:
             self.next_load()  # a picture that is taken during a reload never arrives
+        self.picture(path)
+
+    def picture(self, path):
+        """Save what the screen shows as a PNG file."""
         with open(path, "wb") as file:
             file.write(base64.b64decode(self.call("Page.captureScreenshot")["data"]))
