@@ -1,7 +1,7 @@
-"""Takes docs/status-page.png: three members under a light load, with an access file and a backup.
+"""Takes the pictures of the status page: three members under a light load, with an access file and a backup.
 
-    /usr/bin/python3 tests/clients/status_picture.py docs/status-page.png
-    pngquant --nofs --strip --force --ext .png docs/status-page.png
+    /usr/bin/python3 tests/clients/status_picture.py docs/status-page.png docs/status-summary.png
+    pngquant --nofs --strip --force --ext .png docs/status-*.png
 
 Needs root, Chromium and Debian's fonts-inter. It takes ten minutes, which the charts need to fill."""
 
@@ -26,7 +26,7 @@ from hosts import Site
 from invited import form, tokens_in
 
 MEMBERS = ("etcd-a", "etcd-b", "etcd-c")
-PICTURE = os.path.abspath(sys.argv[1])
+PICTURE, SUMMARY = map(os.path.abspath, sys.argv[1:])
 LOAD_S = knob("MOAT_LOAD_S", 615)
 ACCESS = """users:
   root: {may: [root]}
@@ -115,6 +115,9 @@ def picture(scratch):
     with browser.Browser(scratch) as tab:
         tab.open(still.as_uri())
         tab.screenshot(PICTURE, (1180, 800), "light", 1.5, reloads=False)
+        charts_end = tab.value("document.querySelector('figure:last-of-type').getBoundingClientRect().bottom")
+        tab.screen((1180, int(charts_end) + 12), "light", 1.5)
+        tab.picture(SUMMARY)
     done.set()
     load.join()
 
