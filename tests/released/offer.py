@@ -38,19 +38,18 @@ def nothing_gone(kind, found):
 def settings(_metrics):
     """Flag, variable, key in the file, default; also under the names that a flag had once."""
     with open(PAGE, encoding="utf-8") as f:
-        page = re.sub(r"unset \(differs from (`\w+`)\)", r"\1", f.read())  # the value in the table
-    rows = [[cell.strip(" `") for cell in line.split(" | ")] for line in page.splitlines()]
-    rows = {row[0].strip("| `"): row for row in rows if row[0].startswith("| `--")}
-    for flag, row in rows.items():
-        row[2] = row[2] or flag.strip("-")  # the page omits a key that is the flag's name
-    for flag, row in rows.items():
-        if len(row) > 3:
-            yield "\t".join([flag, *row[1:4]])
-            continue
-        now = rows["--" + row[2].strip("-`| \n")]
-        variable = "ETCD_" + flag.strip("-").replace("-", "_").upper()
-        key = flag.strip("-") if now[2] == now[0].strip("| `-") else "–"
-        yield "\t".join([flag, variable, key, now[3]])
+        page = f.read()
+    entries = {}
+    for name, variable, text in re.findall(r"^- `--([\w-]+)=[^`]*` \(`(\w+)`\): (.*)", page, re.M):
+        key = re.search("YAML key: `([^`]*)`", text)
+        default = re.search("Default: [^`]*`([^`]*)`", text)
+        key = key[1] if key else "–" if "No YAML key" in text else name
+        entries[name] = (key, default[1] if default else "")
+        yield "\t".join(["--" + name, variable, *entries[name]])
+    for name, current in re.findall(r"^\| `--([\w-]+)` \|.*\| `--([\w-]+)` \|$", page, re.M):
+        key, default = entries[current]
+        variable = "ETCD_" + name.replace("-", "_").upper()
+        yield "\t".join(["--" + name, variable, name if key == current else "–", default])
 
 
 def flags_in(text):
@@ -69,7 +68,7 @@ def helped(*path):
     text = run([MOAT, *path, "--help"])[1].decode()
     name = " ".join(path)
     yield name
-    flags = text.partition("\nFlags:\n")[2].partition("\n\n")[0]
+    flags = text.partition("\nFlags:\n")[2].partition("\nGlobal Flags:\n")[0]
     yield from (f"{name} {flag}" for flag in flags_in(flags))
     for word in subcommands(text):
         yield from helped(*path, word)

@@ -172,32 +172,28 @@ void conf_help_proxy(struct buf *out)
              "way as `moat server`. See moat-proxy(1) for all flags that apply to a proxy.\n");
 }
 
-static void reference_row(struct buf *out, const struct conf_flag *flag)
+static void reference_entry(struct buf *out, const struct conf_flag *flag)
 {
-    static const char *const states[] = {
-        [CONF_WORKS] = "",
-        [CONF_NO_EFFECT] = "no effect: ",
-        [CONF_UNSUPPORTED] = "accepts only the default: ",
-        [CONF_COMMAND] = "",
-    };
-    char key[CONF_ENV_KEY_MAX];
-    conf_env_key(flag->name, key);
-    buf_printf(out, "| `--%s` | `%s` | ", flag->name, key);
-    if (flag->yaml && !*flag->yaml)
-        buf_append_str(out, "–");
-    else if (flag->yaml)
-        buf_printf(out, "`%s`", flag->yaml);
-    buf_append_str(out, " | ");
+    char variable[CONF_ENV_KEY_MAX];
+    conf_env_key(flag->name, variable);
+    buf_printf(out, "- `--%s=%s` (`%s`): %s.", flag->name, placeholder(flag), variable, flag->help);
     if (flag->unset_differs)
-        buf_printf(out, "unset (differs from `%s`)", flag->initial);
+        buf_printf(out, " Default: unset, which differs from `%s`.", flag->initial);
     else if (*flag->initial)
-        buf_printf(out, "`%s`", flag->initial);
-    buf_append_str(out, " | ");
-    if (!strchr(placeholder(flag), '|'))
-        buf_printf(out, "`%s`: ", placeholder(flag));
-    append_meaning(flag, out);
-    buf_printf(out, " | %s | %s%s |\n", flag->since, states[flag->state],
-               flag->why ? flag->why : "");
+        buf_printf(out, " Default: `%s`.", flag->initial);
+    if (flag->yaml && !*flag->yaml)
+        buf_append_str(out, " No YAML key.");
+    else if (flag->yaml)
+        buf_printf(out, " YAML key: `%s`.", flag->yaml);
+    if (strcmp(flag->since, "moat") == 0)
+        buf_append_str(out, " Only in moat.");
+    else if (strcmp(flag->since, "3.4") != 0)
+        buf_printf(out, " Since etcd %s.", flag->since);
+    if (flag->why)
+        buf_printf(out, " **%s:** %s.",
+                   flag->state == CONF_UNSUPPORTED ? "Accepts only the default" : "No effect",
+                   flag->why);
+    buf_append_u8(out, '\n');
 }
 
 void conf_reference(struct buf *out)
@@ -205,20 +201,15 @@ void conf_reference(struct buf *out)
     buf_append_str(
         out,
         "# Flags of moat server\n\n"
-        "Set an option with a flag, a variable, or a key in the YAML file of `--config-file`. The "
-        "key is the flag's name, unless the table gives another key or a dash for none. A flag "
-        "without a status is fully supported. *Since* is the first etcd version, from 3.4 on, that "
-        "has the flag.\n\nThis page is generated from `src/etcd/conf/table.c`.\n");
+        "Set an option with a flag, with the variable in parentheses, or with a key in the YAML "
+        "file of `--config-file`. Unless an entry says otherwise, the key is the flag's name, etcd "
+        "3.4 has the flag too, and moat fully supports it.\n\n"
+        "<!-- This page is generated from src/etcd/conf/table.c. -->\n");
     for (unsigned group = 0; group < CONF_GROUP_COUNT; group++) {
-        buf_printf(
-            out,
-            "\n## %s\n\n"
-            "| Flag | Variable | YAML key | Default | Description | Since | Status in moat |\n"
-            "|-|-|-|-|-|-|-|\n",
-            conf_group_title(group));
+        buf_printf(out, "\n## %s\n\n", conf_group_title(group));
         for (size_t i = 0; i < conf_flag_count; i++) {
             if (conf_flags[i].group == group)
-                reference_row(out, &conf_flags[i]);
+                reference_entry(out, &conf_flags[i]);
         }
     }
     buf_append_str(out, "\n## Feature gates\n");

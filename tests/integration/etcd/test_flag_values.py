@@ -68,10 +68,10 @@ def to_url(scratch):
 
 
 def listed_choices():
-    """(flag, [value ...]) for each working flag whose description ends with a list of choices."""
+    """(flag, [value ...]) for each working flag that has a list of choices."""
     with open(FLAGS_MD, encoding="utf-8") as f:
-        rows = re.findall(r"^\| `(--[\w-]+)` .* \(([\w-]+(?:, [\w-]+)+)\) \|[^|]*\|  \|$", f.read(), re.M)
-    return [(flag, values.split(", ")) for flag, values in rows]
+        rows = re.findall(r"^- `(--[\w-]+)=([\w-]+(?:\|[\w-]+)+)`(?!.*\*\*)", f.read(), re.M)
+    return [(flag, values.split("|")) for flag, values in rows if values != "true|false"]
 
 
 @test("the server starts with every choice that flags.md lists for a flag")

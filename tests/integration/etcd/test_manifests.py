@@ -74,7 +74,7 @@ def no_route(scratch):
 def largest_values():
     """Each flag that has a number or a duration as its default, with the largest value that Go has."""
     with open(FLAGS_MD, encoding="utf-8") as page:
-        rows = re.findall(r"^\| `(--[\w-]+)` \|[^|]*\|[^|]*\| `(\d+)([\dhms]*)` \|", page.read(), re.M)
+        rows = re.findall(r"^- `(--[\w-]+)=.* Default: `(\d+)([\dhms]*)`", page.read(), re.M)
     largest = {flag: "2562047h" if unit else str(2**63 - 1) for flag, _, unit in rows}
     largest["--leader-priority"] = "1000"  # etcd has no such flag, so no manifest has a larger value
     # etcd refuses larger values for these, too.

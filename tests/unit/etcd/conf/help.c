@@ -105,8 +105,8 @@ static void test_the_reference_has_every_flag(void **state)
         char key[CONF_ENV_KEY_MAX];
         char row[256];
         conf_env_key(conf_flags[i].name, key);
-        snprintf(row, sizeof(row), "\n| `--%s` | `%s` | ", conf_flags[i].name, key);
-        if (!strstr(s, row))
+        snprintf(row, sizeof(row), "\n- `--%s=", conf_flags[i].name);
+        if (!strstr(s, row) || !strstr(strstr(s, row), key))
             fail_msg("%s", row);
     }
     for (size_t i = 0; i < conf_alias_count; i++) {
@@ -114,20 +114,6 @@ static void test_the_reference_has_every_flag(void **state)
         snprintf(row, sizeof(row), "\n| `--%s` | %s | `--%s` |\n", conf_aliases[i].name,
                  conf_aliases[i].versions, conf_aliases[i].now);
         assert_non_null(strstr(s, row));
-    }
-}
-
-/* A bar inside a cell would end it. */
-static void test_rows_of_the_reference_have_seven_cells(void **state)
-{
-    (void)state;
-    for (const char *s = printed(conf_reference); *s; s += strcspn(s, "\n") + 1) {
-        size_t bars = 0;
-        if (strncmp(s, "| `--", 5) != 0 || strstr(s, "## Older flag names") == NULL)
-            continue;
-        for (const char *c = s; *c != '\n'; c++)
-            bars += *c == '|';
-        assert_int_equal(bars, 8);
     }
 }
 
@@ -151,7 +137,6 @@ int main(void)
         cmocka_unit_test(test_help_fits_a_terminal),
         cmocka_unit_test(test_the_usage_opens_the_help),
         cmocka_unit_test(test_the_reference_has_every_flag),
-        cmocka_unit_test(test_rows_of_the_reference_have_seven_cells),
         cmocka_unit_test(test_every_feature_gate_is_explained),
     };
     return cmocka_run_group_tests(tests, NULL, tear_down);
