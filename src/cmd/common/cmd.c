@@ -1,5 +1,6 @@
 #include "cmd/common/cmd.h"
 
+#include "cmd/common/ctl_hint.h"
 #include "core/crypto/provider.h"
 
 #include <string.h>
@@ -33,6 +34,8 @@ int cmd_main(const struct program *program, const char *name, int argc, char **a
 {
     struct cli cli = {.program = program, .name = name};
     int status;
+    if (strcmp(name, "moat") == 0 && ctl_hint_print(program, argc, argv))
+        return 2;
     if (cli_open(&cli, argc, argv, &status))
         status = cmd_run(cli.command, &cli);
     return cli_close(&cli, status);

@@ -84,6 +84,11 @@ int ctl2_error(const struct ctl2 *c, int code);
  * EXIT2_ERROR. */
 int ctl2_failed(const struct ctl2 *c, const char *before);
 
+/* v3_hint.c: return whether this account has the client directory of a cluster. */
+bool ctl2_is_enrolled(void);
+/* Print the v3 command that is closest to the command line. */
+void ctl2_suggest_v3(const struct ctl2 *c);
+
 /* Print a response in the format selected by --output. */
 void ctl2_print_event(const struct ctl2 *c, const struct client_v2_event *e);
 bool ctl2_is_simple(const struct ctl2 *c);

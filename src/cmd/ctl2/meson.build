@@ -8,5 +8,6 @@ lib = static_library(folder.underscorify(), files(
   'line.c',
   'member.c',
   'print.c',
+  'v3_hint.c',
   'watch.c',
 ), kwargs: folder_options)

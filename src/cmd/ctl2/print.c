@@ -20,6 +20,33 @@ bool ctl2_is_etcdctl(const struct ctl2 *c)
     return strcmp(c->name, "etcdctl") == 0;
 }
 
+/* v2 commands ignore the client directory, so they cannot reach the cluster that it belongs to. */
+static bool missed_own_cluster(const struct ctl2 *c)
+{
+    const struct client_v2_failure *f = &c->failure;
+    /* A TLS server may answer a plain request, or only close the connection. */
+    const bool got_no_v2_answer = f->unreachable || f->unsure || f->tried > 0 ||
+                                  strstr(client_v2_explanation(c->client), "the server uses TLS");
+    return got_no_v2_answer && f->code == 0 && !*flag_string(c->flags, "ca-file") &&
+           ctl2_is_enrolled();
+}
+
+static void explain_response(const struct ctl2 *c)
+{
+    const struct client_v2_failure *f = &c->failure;
+    if (*client_v2_explanation(c->client)) {
+        ctl2_print_error(0, "moat: %s", client_v2_explanation(c->client));
+    } else if (f->tried == 0 && f->last.text[0]) {
+        ctl2_print_error(0, "moat: server response: %s", f->last.text);
+    } else if (strstr((const char *)f->text.p, "invalid json") ||
+               strstr((const char *)f->text.p, "status code 404")) {
+        ctl2_print_error(
+            0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
+               "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
+        ctl2_suggest_v3(c);
+    }
+}
+
 static void explain(const struct ctl2 *c)
 {
     const struct client_v2_failure *f = &c->failure;
@@ -29,15 +56,15 @@ static void explain(const struct ctl2 *c)
         ctl2_print_error(
             0, "moat: the request was not retried because a server may have applied it: check "
                "the result before you repeat the command");
-    else if (*client_v2_explanation(c->client))
-        ctl2_print_error(0, "moat: %s", client_v2_explanation(c->client));
-    else if (f->tried == 0 && f->last.text[0])
-        ctl2_print_error(0, "moat: server response: %s", f->last.text);
-    else if (strstr((const char *)f->text.p, "invalid json") ||
-             strstr((const char *)f->text.p, "status code 404"))
-        ctl2_print_error(
-            0, "moat: this command used the v2 API, which requires --enable-v2 on the server "
-               "(etcd 3.6 and later lack it); set ETCDCTL_API=3 to use the v3 API");
+    if (missed_own_cluster(c)) {
+        ctl2_print_error(0,
+                         "moat: `%s` ran as a v2 command, but this machine is enrolled for the v3 "
+                         "API only.",
+                         c->line.command->is.path);
+        ctl2_suggest_v3(c);
+    } else if (!f->unsure) {
+        explain_response(c);
+    }
 }
 
 int ctl2_error(const struct ctl2 *c, int code)

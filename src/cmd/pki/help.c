@@ -36,6 +36,14 @@ const struct flag invite_flags[] = {
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
+const struct flag_group invite_groups[] = {
+    {"Flags for a member", "host replace standby"},
+    {"Flags for a client's rights", "may read root write"},
+    {"Flags for a client that connects through a hub", "ssh address for hub key"},
+    {"Flags for the CA and for scripts", "ca-dir passphrase-file no-wait write-out"},
+    {0},
+};
+
 const char about_pki_attend[] =
     "Runs until it is stopped. It answers `moat join`, renews client certificates and revocation\n"
     "lists, and publishes them in the cluster. It needs the CA directory that `moat init` created.";

@@ -2,10 +2,11 @@
 #ifndef MOAT_CMD_PKI_HELP_H
 #define MOAT_CMD_PKI_HELP_H
 
-#include "core/cli/flags.h"
+#include "core/cli/command.h"
 
 extern const char about_invite[];
 extern const struct flag invite_flags[22];
+extern const struct flag_group invite_groups[];
 extern const char about_pki_attend[];
 extern const struct flag pki_attend_flags[1];
 extern const char about_pki_seal[];

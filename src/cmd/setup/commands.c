@@ -31,7 +31,6 @@ const char setup_leave_about[] =
 /* clang-format off */
 #define FORMAT_FLAG {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'}
 #define MEMBER_FLAGS                                                                               \
-    {"address", FLAG_STRING, NULL, "this member's IP address or host name, or a tunnel's hub"},   \
     {"behind-nat", FLAG_BOOL, NULL, "accept an --address that is forwarded to this machine"},      \
     {"client-port", FLAG_UINT, "2379", "port for clients"},                                        \
     {"leader-priority", FLAG_INT, "0", "preference for this member as the leader: -1000 to 1000"}, \
@@ -44,6 +43,7 @@ const char setup_leave_about[] =
 /* clang-format on */
 
 const struct flag setup_init_flags[] = {
+    {"address", FLAG_STRING, NULL, "this member's IP address or host name"},
     MEMBER_FLAGS,
     {"adopt", FLAG_BOOL, NULL, "keep the data of the single server that ran here before"},
     {"ca-dir", FLAG_STRING, NULL, "directory in which to create the CA"},
@@ -66,7 +66,19 @@ const struct flag setup_init_flags[] = {
     FORMAT_FLAG,
 };
 
+const struct flag_group setup_init_groups[] = {
+    {"Flags for the network", "behind-nat client-port peer-port leader-priority ssh-port ssh-url "
+                              "ssh-id ssh-hostkey"},
+    {"Flags for the CA", "ca-dir passphrase passphrase-file recovery-key"},
+    {"Flags for a restore", "restore key new-ca revision time timeline older-metadata scratch-dir"},
+    {"Flags for a restore from S3", "s3-cacert s3-credential-command s3-endpoint s3-instance-role "
+                                    "s3-path-style s3-profile s3-region"},
+    {"Flags for scripts and installation", "install-only no-wait valid write-out"},
+    {0},
+};
+
 const struct flag setup_join_flags[] = {
+    {"address", FLAG_STRING, NULL, "this member's IP address or host name, or a tunnel's hub"},
     MEMBER_FLAGS,
     {"dir", FLAG_STRING, NULL, "keep all files in this directory, and use no system service"},
     {"endpoints", FLAG_STRINGS, NULL, "with --renew, the new URLs of a cluster that has moved"},
@@ -85,6 +97,14 @@ const struct flag setup_join_flags[] = {
      "approve a new CA or recovery key: the printed word, a file, or -"},
     {"unprivileged", FLAG_BOOL, NULL, "as root, run --renew or --forward as the user moat-client"},
     FORMAT_FLAG,
+};
+
+const struct flag_group setup_join_groups[] = {
+    {"Flags for a member", "behind-nat client-port peer-port leader-priority"},
+    {"Flags for SSH and tunnels", "ssh ssh-port ssh-url ssh-id ssh-hostkey listen forward to"},
+    {"Flags for renewal and trust", "renew follow endpoints ssh-route trust"},
+    {"Flags for scripts and systemd units", "sandbox unprivileged write-out"},
+    {0},
 };
 
 const struct flag setup_leave_flags[] = {

@@ -9,6 +9,8 @@ extern const char setup_init_about[];
 extern const char setup_join_about[];
 extern const struct flag setup_init_flags[38];
 extern const struct flag setup_join_flags[24];
+extern const struct flag_group setup_init_groups[];
+extern const struct flag_group setup_join_groups[];
 extern const char setup_leave_about[];
 extern const struct flag setup_leave_flags[5];
 extern const char setup_recover_about[];

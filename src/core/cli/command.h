@@ -16,6 +16,12 @@ enum command_reads {
 
 struct cli;
 
+/* A heading in a command's help, with some of the command's options. */
+struct flag_group {
+    const char *title;
+    const char *names; /* separated by spaces */
+};
+
 struct command {
     const char *path;  /* the full name, such as "endpoint status" */
     const char *args;  /* the arguments in the usage line, such as "<key> [range_end]", or NULL */
@@ -24,6 +30,8 @@ struct command {
     const char *text;  /* the description in the command's help; NULL uses `brief` */
     const struct flag *flags; /* options, which subcommands inherit */
     size_t flags_n;
+    /* Optional, and ends with {0}. Options in no group come first, under "Flags". */
+    const struct flag_group *flag_groups;
     const char *const *choices; /* possible values of the argument, ending with NULL */
     enum command_reads reads;
     /* Set if the command exists only in moat, not in the etcd program that moat replaces. Such a

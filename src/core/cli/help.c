@@ -63,6 +63,36 @@ static void options(const char *title, struct flag_values *values, struct buf *o
     flag_values_fini(values);
 }
 
+static bool is_in_group(const struct flag_group *group, const char *name)
+{
+    for (struct slice rest = slice_str(group->names); rest.n > 0;)
+        if (slice_is(slice_take_until(&rest, ' '), name))
+            return true;
+    return false;
+}
+
+/* Add the options of c that are in `wanted`, or in no group if that is NULL. */
+static void add_group(const struct command *c, const struct flag_group *wanted,
+                      struct flag_values *values)
+{
+    for (size_t i = 0; i < c->flags_n; i++) {
+        const struct flag_group *g = c->flag_groups;
+        while (g && g->title && !is_in_group(g, c->flags[i].name))
+            g++;
+        if ((g && g->title ? g : NULL) == wanted)
+            flag_values_add(values, &c->flags[i], 1);
+    }
+}
+
+static void grouped_options(const struct command *c, struct buf *out)
+{
+    for (const struct flag_group *g = c ? c->flag_groups : NULL; g && g->title; g++) {
+        struct flag_values values = {0};
+        add_group(c, g, &values);
+        options(g->title, &values, out);
+    }
+}
+
 void help_usage(const struct program *p, const char *name, const struct command *c, struct buf *out)
 {
     bool parent = command_is_parent(p, c);
@@ -84,7 +114,7 @@ void help_usage(const struct program *p, const char *name, const struct command 
                    c && c->choices ? "" : " [flags]");
     }
     if (c)
-        flag_values_add(&own, c->flags, c->flags_n);
+        add_group(c, NULL, &own);
     for (const struct command *above = c; above && (above = command_parent(p, above));)
         if (!above->runs_alone)
             flag_values_add(&common, above->flags, above->flags_n);
@@ -93,6 +123,7 @@ void help_usage(const struct program *p, const char *name, const struct command 
     if (c || !p->flags_apart)
         flag_values_add(&own, &help, 1);
     options("Flags", &own, out);
+    grouped_options(c, out);
     options("Global Flags", &common, out);
     if (parent)
         buf_printf(out, "\nUse \"%s%s%s [command] --help\" for more information about a command.\n",

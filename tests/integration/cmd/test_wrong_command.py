@@ -69,6 +69,35 @@ def other_mistakes(_scratch):
     has(said, "No help topic for 'lst'", "\tlist\n")
 
 
+@test("a command of moat ctl without ctl is answered with the whole command, but never with a password")
+def without_ctl(_scratch):
+    for name in sorted(set(subcommands(["ctl"])) - set(subcommands([]))):
+        status, out, said = call(name)
+        same((status, out), (2, ""), name)
+        has(said, f"\tmoat ctl {name}\n")
+    for line, wanted in [
+        (["put", "a", "b c"], "\tmoat ctl put a 'b c'\n"),
+        (["--endpoints", "x", "member", "list"], "\tmoat ctl --endpoints x member list\n"),
+        (["compact", "5"], "\tmoat ctl compact 5\n"),
+        (["get", "a", "--user=root:secret"], "\tmoat ctl get ...\n"),
+        (["user", "add", "bob:secret"], "\tmoat ctl user add ...\n"),
+        (["get", "\x1b"], "\\x1b"),
+        (["vers"], "\tversion\n"),
+    ]:
+        has(call(*line)[2], wanted)
+
+
+@test("init, join and invite list their everyday flags first, and each other flag in one group")
+def flag_groups(_scratch):
+    for command, everyday in [("init", "address adopt dir help members name san ssh"),
+                              ("join", "address dir help name owner"),
+                              ("invite", "cancel help list member user valid")]:
+        sections = call(command, "--help")[1].split("\nFlags")[1:]
+        first, *groups = (re.findall(r"^  (?:-\w,|   ) --([\w-]+)", text, re.M) for text in sections)
+        same(first, everyday.split())
+        check(groups and all(groups), groups)
+
+
 @test("under the name etcdctl an unknown subcommand prints the help and exits with 0, as etcdctl does")
 def as_etcdctl(scratch):
     etcdctl = scratch.sub("etcdctl")
