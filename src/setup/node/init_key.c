@@ -1,7 +1,6 @@
 #include "setup/node/init_key.h"
 
 #include "core/base/mem.h"
-#include "core/base/secret.h"
 #include "core/crypto/provider.h"
 #include "pki/trust/bundle.h"
 
@@ -100,7 +99,6 @@ enum rc init_key_open(struct node *n, const char *given, struct recovery_key *ou
 {
     struct setup *s = n->s;
     const char *path = path_of(n, given);
-    char secret[AGE_IDENTITY_TEXT_MAX];
     bool created = false;
     enum rc rc = RC_OK;
     if (has_signed(n))
@@ -112,11 +110,6 @@ enum rc init_key_open(struct node *n, const char *given, struct recovery_key *ou
     init_key_forget(n);
     if (rc != RC_OK)
         return rc;
-    /* Container and cloud-init logs are kept, so only a terminal gets the secret. */
-    if (created && isatty(STDOUT_FILENO) && !output_is_due()) {
-        printf("The cluster's recovery key: %s\n", age_identity_text(&out->identity, secret));
-        secret_wipe(secret, sizeof(secret));
-    }
     struct stat st;
     bool is_file = strcmp(path, "-") != 0 && stat(path, &st) == 0 && S_ISREG(st.st_mode);
     n->plan.recovery_key = is_file ? path : "";

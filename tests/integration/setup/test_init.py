@@ -3,14 +3,17 @@
 import json
 import os
 import re
+import select
 import socket
 from pathlib import Path
 
 from data_files import contents
-from harness import check, has, optional, same, test, wait_for, without_sanitizers
+from harness import (WAIT_S, check, has, optional, same, terminal_or_leave_out, test, wait_for,
+                     without_sanitizers)
 from invited import CA, STATE, Local, suggested, tokens_of
 from preload import needs_preload
 from processes import readable_pages
+from sshlab import Lab
 
 RUNNING = "The server runs until"
 
@@ -23,6 +26,28 @@ def listed(cluster):
 def files(*directories):
     return {str(path): contents(path) for directory in directories
             for path in Path(directory).rglob("*") if path.is_file()}
+
+
+@test("init shows no secret key on a terminal, and a v2 command is then answered with the v3 command")
+def first_steps(scratch):
+    terminal_or_leave_out()
+    lab = Lab(scratch, "ann")
+    ours, theirs = os.openpty()
+    os.fchown(theirs, lab.uids["ann"], -1)
+    lab.start(f"moat init --members 1 >{os.ttyname(theirs)} 2>&1", "ann")
+    shown = ""
+    while RUNNING not in shown:
+        check(select.select([ours], [], [], WAIT_S)[0], shown)
+        shown += os.read(ours, 1000).decode()
+    check("recovery.key" in shown and "AGE-SECRET" not in shown, shown)
+    for v2, v3 in [("ls", "get --prefix --keys-only /"), ("set a 'b c'", "put a 'b c'"), ("rm a", "del a"),
+                   ("cluster-health", "endpoint health --cluster"), ("mkdir d", "--help")]:
+        said = lab.sh(f"! moat ctl {v2} 2>&1", "ann")
+        has(said, "ran as a v2 command", f"\n  moat ctl {v3}\n")
+        check("use https://" not in said, said)
+        lab.sh("moat ctl " + v3, "ann")
+    os.close(ours)
+    os.close(theirs)
 
 
 @test("three commands without flags give a secure cluster, and the same commands start it again")
