@@ -430,7 +430,7 @@ int join_user(struct joining *j, const char *owner, struct joining_hub *hub)
     if (rc == RC_OK && hub && hub->listen.n > 0)
         rc = hub->start_tunnel(hub, c.dir, &c.owner);
     else if (rc == RC_OK)
-        unused_server_report(c.s);
+        unused_server_retire(c.s);
     if (rc == RC_OK && c.s->options.listen)
         rc = open_ports(&c, old_id);
     return setup_end(c.s, rc);

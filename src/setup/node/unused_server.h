@@ -1,10 +1,12 @@
-/* unused_server - finds the package's server on a machine that is only a device or a client. */
+/* unused_server - stops the package's server on a machine that is only a device or a client. */
 #ifndef MOAT_SETUP_NODE_UNUSED_SERVER_H
 #define MOAT_SETUP_NODE_UNUSED_SERVER_H
 
 #include "setup/command/setup.h"
 
-/* Print how to disable moat.service if it runs alone, and has never stored a key or a user. */
-void unused_server_report(struct setup *s);
+/* Do nothing unless moat.service runs alone, and has never stored a key or a user. Then stop and
+ * disable it if the caller is root, the package's configuration is unchanged, nothing else is
+ * stored, and no client is connected. Otherwise print how to disable it. */
+void unused_server_retire(struct setup *s);
 
 #endif

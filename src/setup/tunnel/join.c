@@ -419,7 +419,7 @@ static enum rc start(struct join *j)
         return j->s->err.rc;
     bool offers_server = j->device.token.listen > 0 && strstr(j->device.text, ":2379\n");
     if (!offers_server)
-        unused_server_report(j->s);
+        unused_server_retire(j->s);
     if (strstr(j->device.text, "Forward "))
         return tunnel_service_run(&j->device, tunnel_service_choose(&j->device), report, j);
     report(j);

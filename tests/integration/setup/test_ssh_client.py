@@ -85,7 +85,7 @@ def failover(scratch):
 def unhealthy_member(scratch):
     site = cluster(scratch)
     has(site.sh("app", f"systemctl start moat && moat join {invite(site, '--user app --root')}"),
-        "systemctl disable --now moat")
+        "Stopped and disabled the empty database")
     site.sh("app", "moat join --ssh --listen 12379")
     three = json.loads(site.sh("three", "moat join --ssh -w json"))["member_id"]
     read = 'eval "$(moat ctl env)"; for n in 1 2 3 4; do moat ctl get key -w json || exit; done'

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import re
+import shlex
 
 from enrolled import JOINED, SSH, Fleet, HttpProxy, body_of, key_of, records
 from harness import WAIT_S, check, has, same, test, wait_for
@@ -136,17 +137,26 @@ def copied_key(scratch):
     wait_for(lambda: not duplicates(), WAIT_S, "the findings to disappear")
 
 
-@test("join names the command that disables the package's server, unless that has been written to")
+@test("join disables the package's server only if nobody has changed it, written to it or connected to it",
+      tier="ci")
 def unused_server(scratch):
     site = Site(scratch, "device")
     site.lab.hub(port=2200)
     invite = "moat hub invite desk --share --address 10.0.0.100 -f /etc/ssh/sshd_config.2200 -w json"
     join = "moat join --dir desk " + json.loads(site.lab.sh(invite))["token"]
-    advice = "systemctl disable --now moat"
+    advice, done = "systemctl disable --now moat", "Stopped and disabled the empty database"
+    fresh = "systemctl stop moat && rm -rf /var/lib/moat/* && systemctl enable --now moat"
+    kept = "systemctl is-active moat && systemctl is-enabled moat"
+    has(site.sh("device", f"{fresh} && {join} && ! systemctl is-active moat && ! systemctl is-enabled moat"),
+        done)
+    check("empty database" not in site.sh("device", join), "stopped")
     for write in ("put a 1", "user add --no-password bob"):
-        has(site.sh("device", f"systemctl start moat && {join}"), advice)
-        check(advice not in site.sh("device", f"moat ctl {write} && {join}"), write)
-        check(advice not in site.sh("device", f"{advice} && rm -r /var/lib/moat/* && {join}"), "stopped")
+        check("empty database" not in site.sh("device", f"{fresh} && moat ctl {write} && {join} && {kept}"),
+              write)
+    for use in ("exec 3<>/dev/tcp/127.0.0.1/2379", "moat ctl lease grant 600",
+                "moat ctl lease grant 600 && systemctl restart moat",
+                "echo 'log-level: warn' >>/etc/moat/moat.yaml"):
+        has(site.sh("device", f"{fresh} && bash -c {shlex.quote(f'{use} && {join}')} && {kept}"), advice)
 
 
 @test("tunnels.md moves a device to port 443 of the hub")
