@@ -32,7 +32,8 @@ disable_beside_etcd()
         rm -fv /etc/systemd/system/multi-user.target.wants/moat.service
         [ ! -d /run/systemd/system ] || systemctl --quiet stop moat.service || true
         echo "moat is installed, but moat.service is disabled and stopped."
-        sed 's/^Error:/moat is/; s, docs/, /usr/share/doc/moat/docs/,' <<END
+        sed 's/^Error: refusing[^:]*:/This protects the etcd on this machine:/; s/^Error:/moat is/
+             s, docs/, /usr/share/doc/moat/docs/,' <<END
 $reason
 END
     }

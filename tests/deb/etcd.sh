@@ -4,6 +4,7 @@
 format=deb
 howto=docs/howto/migrate-from-etcd.md
 refusal="refusing to start an empty store in place of etcd: etcd has data in /var/lib/etcd/default"
+reason="This protects the etcd on this machine: etcd has data in /var/lib/etcd/default"
 
 job()
 {
@@ -52,7 +53,7 @@ beside()
 {
     install a etcd-server etcd-client
     said=$(add moat 2>&1)
-    says "$refusal" echo "$said"
+    says "$reason" echo "$said"
     says "moat is installed, but moat.service is disabled" echo "$said"
     not says Error echo "$said"
     not says '\n' printf %s "$said"
@@ -246,8 +247,8 @@ recovered()
     on a env -C /root sh -ec "$(block replace-a-member "Compare several survivors" 1)"
     not on a systemctl is-active etcd
     says "The most up-to-date member is" on a moat recover compare /root/etcd-1.report
-    on a sh -ec "$(block replace-a-member "Recover the quorum of a cluster that came from etcd" 1)" >"$work/taken"
-    grep '^    systemctl ' "$work/taken" | on a sh -e
+    take=$(block replace-a-member "Recover from the loss of a quorum" 1 | sed '/^systemctl /s/moat/etcd/')
+    on a sh -ec "$take"
     has_greeting
     [ -z "$(on a find /var/lib/etcd ! -user etcd)" ]
 }

@@ -4,6 +4,7 @@
 #define MOAT_DB_MEMBER_ADVICE_H
 
 #include "db/member/lineage.h"
+#include "db/member/member.h"
 
 enum loss {
     LOSS_EMPTY,    /* the data directory was empty at startup */
@@ -11,12 +12,13 @@ enum loss {
     LOSS_OLDER     /* the data directory is an outdated copy */
 };
 
-void advise_own_loss(struct err *out, uint64_t self, uint64_t witness, enum loss loss);
+void advise_own_loss(struct err *out, const struct member_options *opt, uint64_t self,
+                     uint64_t witness, enum loss loss);
 void advise_copy(struct err *out, uint64_t self);
-void advise_peer_loss(struct err *out, uint64_t peer);
+void advise_peer_loss(struct err *out, const struct member_options *opt, uint64_t peer);
 /* Describe a divergence between this member and a peer. `restored` is true if this member's data
  * was restored from a snapshot. */
-void advise_divergence(struct err *out, uint64_t self, uint64_t peer, enum divergence divergence,
-                       bool restored);
+void advise_divergence(struct err *out, const struct member_options *opt, uint64_t self,
+                       uint64_t peer, enum divergence divergence, bool restored);
 
 #endif

@@ -233,9 +233,10 @@ static enum divergence find_divergence(const struct conflict *c, const struct co
 static void advise(const struct conflict *c, const struct contact *p, struct err *out)
 {
     if (divergence_of(p) != DIVERGENCE_NONE)
-        advise_divergence(out, c->member->id.member, p->id, divergence_of(p), is_restored(c));
+        advise_divergence(out, &c->member->opt, c->member->id.member, p->id, divergence_of(p),
+                          is_restored(c));
     else
-        advise_peer_loss(out, p->id);
+        advise_peer_loss(out, &c->member->opt, p->id);
 }
 
 static void advise_self(const struct conflict *c, struct err *out)
@@ -251,7 +252,7 @@ static void advise_self(const struct conflict *c, struct err *out)
     if (first_run || c->runs.now.seen_n == 0 ||
         consensus_last_index(m->consensus) <= LINEAGE_FOUNDING_ENTRIES)
         loss = is_restored(c) ? LOSS_RESTORED : LOSS_EMPTY;
-    advise_own_loss(out, m->id.member, c->runs.now.witness, loss);
+    advise_own_loss(out, &m->opt, m->id.member, c->runs.now.witness, loss);
 }
 
 static void on_stopping(struct timer *t)

@@ -64,6 +64,7 @@ struct member_options {
     uint32_t election_ms;  /* 0 means CONSENSUS_ELECTION_MS */
     uint32_t heartbeat_ms; /* 0 means CONSENSUS_HEARTBEAT_MS */
     bool alone;            /* remove all other members (--force-new-cluster) */
+    bool in_helm_chart;    /* error messages name the chart's procedures (advice.h) */
     bool compact_by_revision;
     /* In revisions or nanoseconds; 0 disables automatic compaction. */
     int64_t compact_retention;

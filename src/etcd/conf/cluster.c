@@ -166,7 +166,9 @@ static enum rc check_members_file(const struct conf *conf, struct err *err)
     else if (conf->force_new_cluster)
         conflict = "--force-new-cluster: use `moat recover`";
     else if (*conf->wal_dir)
-        conflict = "--wal-dir, because a member's data must be kept or lost as a whole";
+        conflict = "--wal-dir, because a member's data must be kept or lost as a whole. To keep "
+                   "--wal-dir, use --initial-cluster instead: then change the members with `moat "
+                   "ctl member`, and restore a snapshot on every member, as with etcd";
     else if (conf->proxy.mode != CONF_PROXY_OFF)
         conflict = "--proxy";
     return conflict ? err_set(err, RC_INVALID, "--members-file cannot be used with %s", conflict)

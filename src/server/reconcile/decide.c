@@ -138,7 +138,7 @@ static void explain_no_leader(const struct reconcile_facts *f, uint64_t cluster,
         d,
         "cluster %" PRIx64 " has no leader: list and start its other members. If most have "
         "lost their data, keep the newest of the rest with `moat recover` (with the Helm chart, "
-        "set the value `recover`), or restore a backup",
+        "follow docs/howto/kubernetes.md instead), or restore a backup",
         cluster);
 }
 

@@ -124,7 +124,7 @@ static void log_single(const struct first_start *f, struct slice other_urls)
                    (int)other_urls.n, (const char *)other_urls.p);
     AUTO(mem_free_at)
     char *fix = mem_printf("to keep this data, follow \"From single servers to a cluster\" in "
-                           "docs/howto/secure-cluster.md; to join the configured cluster without "
+                           "docs/howto/manual-cluster.md; to join the configured cluster without "
                            "this data, stop the server, move %s away and start the server again",
                            f->dir->home);
     log_error(f->env->log, "server.cluster_conflict", "why", STR(why), "do", STR(fix));

@@ -24,6 +24,8 @@
 #include "server/run/report_exchange.h"
 #include "ssh/client/pause.h"
 
+#include <stdlib.h>
+
 /* ---- Event loop ---- */
 
 /* Log that the server is ready. Other programs wait for these log lines, so each line is logged
@@ -152,6 +154,12 @@ static enum rc loaded(void *arg, enum rc rc, uint64_t index, struct err *err)
                                             : rc;
 }
 
+/* A static pod of kubeadm also has the variable, but no members file. */
+static bool is_in_helm_chart(const struct conf *conf)
+{
+    return *conf->members_file && secure_getenv("KUBERNETES_SERVICE_HOST");
+}
+
 static enum rc open_member(struct server *s, struct err *err)
 {
     struct bootstrap plan;
@@ -162,6 +170,7 @@ static enum rc open_member(struct server *s, struct err *err)
                                  .checkpoints.path = s->dir.index,
                                  .alone = s->conf->force_new_cluster && !s->started,
                                  .repaired = s->repair.outdated,
+                                 .in_helm_chart = is_in_helm_chart(s->conf),
                                  .raises_new_cluster = true,
                                  .changes = audit_log_observer(s->audit),
                                  .delegate = switching_new_delegate(s),

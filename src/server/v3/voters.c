@@ -68,6 +68,8 @@ static const char *explain(struct api *a, bool names)
     else if (!reachable)
         buf_append_str(&a->missing, "; if they are permanently lost, use `moat recover` to "
                                     "continue with the remaining members");
+    if (!reachable && a->opt.members_file)
+        buf_append_str(&a->missing, " (with the Helm chart, follow docs/howto/kubernetes.md)");
     buf_append_u8(&a->missing, 0);
     return (const char *)a->missing.p;
 }

@@ -96,6 +96,7 @@ def conflicts(scratch):
                  "--wal-dir=" + scratch.sub("wal"), "--discovery-srv=db.test"):
         _, _, err = run(scratch.server("--members-file", scratch.sub("members"), flag).command())
         has(err.decode(), "--members-file cannot be used with", flag[2:].split("=")[0].removesuffix("-srv"))
+        same("use --initial-cluster instead" in err.decode(), flag.startswith("--wal-dir"))
     same(os.listdir(scratch.path), [])
 
 

@@ -1,5 +1,6 @@
 foreach name : [
   'address',
+  'advice',
   'background',
   'compactor',
   'condition',
