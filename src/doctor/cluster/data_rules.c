@@ -229,7 +229,7 @@ static bool has_different_data(const void *subject, struct rule_values *w)
         return false;
     WORD(w->who, "%s", say_place(e, odd));
     /* The majority is not always right: two members may have lost their data together. */
-    w->fix = mem_printf("%s  # only after checking that the other members have the data to keep",
+    w->fix = mem_printf("check that the other members have the data to keep, and only then: %s",
                         say_replace(e, odd));
     return true;
 }
@@ -279,8 +279,8 @@ static bool has_low_level(const void *subject, struct rule_values *w)
         return false;
     WORD(w->who, "%" PRIu64 ", although all members support %" PRIu64, level->level, common);
     WORD(w->got, "%s", say_text(e, level->waiting[0].description));
-    w->fix = mem_printf("%s level raise %" PRIu64 "  # afterwards, moat %s cannot run this cluster",
-                        say_ctl(e), common, say_text(e, level->release));
+    w->fix = mem_printf("when you no longer need to go back to moat %s: %s level raise %" PRIu64,
+                        say_text(e, level->release), say_ctl(e), common);
     return true;
 }
 

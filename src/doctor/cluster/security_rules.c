@@ -125,6 +125,7 @@ static bool is_auth_off(const void *subject, struct rule_values *w)
     struct buf fix = {0};
     if (e->r->auth != SURVEY_NO)
         return false;
+    buf_append_str(&fix, "give every other client a user and a role, and then: ");
     if (!exam_has_user(e->r, "root"))
         buf_printf(&fix,
                    "pw=$(head -c 18 /dev/urandom | base64) && echo \"$pw\" | %s user add root "
@@ -136,7 +137,7 @@ static bool is_auth_off(const void *subject, struct rule_values *w)
     /* With kubeadm's certificates, the API server would otherwise lose access. */
     if (strcmp(own, "kube-etcd-healthcheck-client") == 0)
         append_administrator(e, "kube-apiserver-etcd-client", &fix);
-    buf_printf(&fix, "%s auth enable  # first give every other client a user and a role", ctl);
+    buf_printf(&fix, "%s auth enable", ctl);
     buf_append_u8(&fix, 0);
     w->fix = (char *)fix.p;
     return true;

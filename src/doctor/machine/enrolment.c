@@ -158,8 +158,8 @@ static bool is_unattended(const void *subject, struct rule_values *w)
                                  : edit_shell("moat pki attend --dir %s", s->dir);
     if (is_of_other_cluster(s->dir)) {
         AUTO(mem_free_at) char *attend = w->fix;
-        w->fix = mem_printf("%s  # but this machine uses another cluster. If the CA's cluster no "
-                            "longer exists, remove this directory and its recovery key instead",
+        w->fix = mem_printf("this machine uses another cluster, so remove this directory and its "
+                            "recovery key; if the cluster of this CA still exists: %s",
                             attend);
     }
     return true;

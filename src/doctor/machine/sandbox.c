@@ -152,8 +152,8 @@ static bool blames_mounts(const struct failure *f, struct rule_values *w)
             return true;
         }
         const char *user = property(f, "User");
-        w->fix = edit_shell("install -d -m 700 -o %s %s && systemctl restart %s  # if the "
-                            "directory is on a volume, mount the volume instead",
+        w->fix = edit_shell("mount the volume of that directory; if it has none: "
+                            "install -d -m 700 -o %s %s && systemctl restart %s",
                             *user ? user : "root", path, f->unit);
         return true;
     }

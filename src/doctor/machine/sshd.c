@@ -52,7 +52,8 @@ static char *fix_for(enum own_sshd_state state, const char *join)
     if (state == OWN_SSHD_NO_ALGORITHM)
         return mem_printf("%s  # prints the line to add to sshd's configuration", join);
     if (state == OWN_SSHD_UNREACHABLE)
-        return mem_printf("%s  # first let this machine's firewall admit its own address", join);
+        return mem_printf("let the firewall admit connections from this machine, and then: %s",
+                          join);
     return mem_printf("%s  # if that fails, find the cause with: " SSHD_LOG_COMMAND, join);
 }
 

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+from diagnosis import after_condition
 from examined import Machine
 from harness import check, has, same, test
 from howto import CHECKOUT
@@ -79,7 +80,8 @@ def doctor(scratch):
         drop_in = machine.sh("cd /etc/systemd/system/moat.service.d && cat * && rm *")
         has(drop_in, "[Service]\n", f"\n{written}\n")
     log(machine, "moat.service: Failed to set up mount namespacing: No such file or directory", FAILED)
-    machine.sh(machine.finds("service-sandbox", "/var/lib/new does not exist", user="root")["fix"])
+    finding = machine.finds("service-sandbox", "/var/lib/new does not exist", user="root")
+    machine.sh(after_condition(finding, "mount the volume")["fix"])
     same(machine.sh("stat -c %U /var/lib/new"), "moat\n")
     for setting, paths in (("ReadOnlyPaths", "/etc -/srv/optional /srv/gone"),
                            ("BindPaths", "/etc:/srv/target:rbind /srv/gone:/mnt:rbind")):

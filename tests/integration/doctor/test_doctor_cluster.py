@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Etcd
 from cluster_restore import seen_by_all
-from diagnosis import FAST, USUAL, Doctor, ctl, environment, for_each_kind, moat
+from diagnosis import FAST, USUAL, Doctor, after_condition, ctl, environment, for_each_kind, moat
 from harness import MOAT, Server, check, free_port, has, peer, run, same, test, wait_for
 from network import Switch
 from preload import faketime_library
@@ -191,7 +191,7 @@ def old_copy(scratch):
     doctor = Doctor(scratch, "--endpoints", leader.url)
     finding = doctor.finds("member-data-lost")
     same(finding["where"], "member " + member.name)
-    doctor.paste(finding, "member remove")
+    doctor.paste(after_condition(finding, "data directory back"), "member remove")
     doctor.finds("voters-even")
 
 
@@ -209,7 +209,9 @@ def different_data(scratch):
         same(run([*restore, "--data-dir", member.data, *flags])[0], 0)
     cluster.start()
     doctor = Doctor(scratch, "--endpoints", cluster.members[0].url)
-    has(doctor.finds("data-differs")["cause"], "member m3 has different data", "hashes")
+    finding = doctor.finds("data-differs")
+    has(finding["cause"], "member m3 has different data", "hashes")
+    has(after_condition(finding, "the data to keep")["fix"], "member remove")
     with cluster.members[0].client() as client:
         client.call("/etcdserverpb.Maintenance/Alarm", action=1, alarm=2,
                     member=cluster.member_id(cluster.members[2]))
@@ -237,7 +239,7 @@ def upgrade(scratch):
         cluster.start_member(member)
         if member.name == "m2":
             has(doctor.finds("releases-mixed")["fix"], "upgrade m3")
-    doctor.paste(doctor.finds("level-not-raised"), "level raise")
+    doctor.paste(after_condition(doctor.finds("level-not-raised"), "go back to moat"), "level raise")
     doctor.finds()
 
 
@@ -375,7 +377,8 @@ def users(scratch, kind):
     ctl(first, "user", "add", "ann:secret")
     ignored = USUAL - {"auth-off"}
     doctor = Doctor(scratch, "--endpoints", first.url, ignored=ignored)
-    password = re.search(r"password of root is (\S+)", doctor.paste(doctor.finds("auth-off")))[1]
+    said = doctor.paste(after_condition(doctor.finds("auth-off"), "every other client"))
+    password = re.search(r"password of root is (\S+)", said)[1]
     doctor.finds()
     has(doctor.not_checked(), "pass --user")
 

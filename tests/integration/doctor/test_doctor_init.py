@@ -1,6 +1,6 @@
 """moat doctor on what `moat init` and `moat pki` have built, with the settings that it finds itself."""
 
-from diagnosis import USUAL
+from diagnosis import USUAL, after_condition
 from harness import has, same, test, wait_for
 from howto import Shell
 from init_site import RUNNING, finds
@@ -33,7 +33,7 @@ def healthy(scratch):
     second = cluster.start(f"moat join {cluster.tokens[1]}")
     for program in (second, first, init):
         program.logs(RUNNING)
-    has(report_after_a_join(cluster), "the client directory /home/ann/.config/moat",
+    has(report_after_a_join(cluster, PATIENT + " --verbose"), "the client directory /home/ann/.config/moat",
         "hashes of 3 members", "authentication (on)")
     shell = Shell(cluster.lab, "ann", ETCDCTL_COMMAND_TIMEOUT="30s")
     shell.follow("docs/howto/troubleshooting.md", "Start with moat doctor")
@@ -110,7 +110,7 @@ def users(scratch):
     finds(lab, "moat doctor")
     finding = finds(lab, "MOAT_CLIENT_DIR=app moat doctor", "link-refused")
     has(finding["cause"] + finding["fix"], "revoked", "moat invite --user app")
-    has(cluster.sh(f"{PATIENT} --config-file {STATE}/*/moat.yaml"), "the server's settings in")
+    has(cluster.sh(f"{PATIENT} --verbose --config-file {STATE}/*/moat.yaml"), "the server's settings in")
 
 
 def pki_member(lab, number, count, options=""):
@@ -183,6 +183,7 @@ def over_ssh(scratch):
     lab.sshd("")
     lab.start("moat server --auto-compaction-retention 1h", "etcd").logs(READY)
     doctor = "moat doctor --endpoints http://localhost:2379 --ssh-url "
-    lab.sh(finds(lab, doctor + "etcd@server", "auth-off")["fix"], "ann")
+    finding = finds(lab, doctor + "etcd@server", "auth-off")
+    lab.sh(after_condition(finding, "every other client")["fix"], "ann")
     finds(lab, doctor + "etcd@server")
     has(finds(lab, doctor + "root@server", "connection-failed")["cause"], "Permission denied")

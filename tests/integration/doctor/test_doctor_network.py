@@ -6,7 +6,7 @@ import re
 import pb
 from certificates import Certificates
 from cluster import Etcd
-from diagnosis import FAST, USUAL, Doctor, Etcd34, for_each_kind
+from diagnosis import FAST, USUAL, Doctor, Etcd34, after_condition, for_each_kind
 from harness import MOAT, LeftOut, Server, check, has, run, same, test, wait_for
 from network import Inside, Switch
 
@@ -180,7 +180,8 @@ def certificates(scratch):
     machines.doctor("--cacert", files.file("peer-ca.pem"), *files.own()[2:]).finds("path-gap")
 
     doctor.ignored = doctor.ignored - {"auth-off"}
-    doctor.paste(doctor.finds("auth-off"), "user add --no-password -- client")
+    finding = after_condition(doctor.finds("auth-off"), "every other client")
+    doctor.paste(finding, "user add --no-password -- client")
     doctor.finds()
     files.sign("stranger", "DNS:stranger.example")
     stranger = machines.doctor(*files.own(name="stranger"))

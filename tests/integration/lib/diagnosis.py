@@ -62,6 +62,14 @@ def environment(scratch, **more):
     return {**own, "HOME": scratch.sub("doctor-home"), "PATH": f"{directory}:{own['PATH']}", **more}
 
 
+def after_condition(finding, condition):
+    """A fix that depends on a condition must state it before the command. Return only the command."""
+    words, _, command = finding["fix"].partition(": ")
+    has(words, condition)
+    check(command and "  # " not in finding["fix"], finding["fix"])
+    return {**finding, "fix": command}
+
+
 class Doctor:
     """The command with fixed flags. `inside` turns a command into one that runs in a namespace."""
 
