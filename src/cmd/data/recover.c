@@ -441,12 +441,17 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
         "machine with the CA, and run the command that it prints on the member's machine.\n"
         "If the CA's machine is lost, or was another member, first run\n"
         "`moat pki recover --recovery-key FILE` here.\n\n";
-    static const char by_hand[] =
+    static const char by_file[] =
+        "If it already uses --members-file, it serves no clients until the other servers run.\n"
         "Then restart all servers, including this one, with --members-file (ETCD_MEMBERS_FILE)\n"
         "in place of --initial-cluster. The others set their old data aside, and join by\n"
         "themselves. See \"Recover the quorum\" in docs/howto/replace-a-member.md.\n"
-        "Without that file, add them one at a time: move the member's old data away, run\n"
-        "`member add` as shown below, and start the member with the settings that it prints.\n"
+        "Without that file, add the other members one at a time.\n";
+    /* --members-file excludes --wal-dir. */
+    static const char without_file[] = "Then add the other members one at a time.\n";
+    static const char by_hand[] =
+        "For each member, move its old data away, run `member add` as shown below, and start\n"
+        "the member with the settings that the command prints.\n"
         "If a member has a new name or address, change its command. After the first `member add`,\n"
         "the cluster has no quorum until that member starts.\n\n";
     append_member(own, own->member_id, out);
@@ -473,6 +478,8 @@ static void print_next_steps(const struct pb_recover_report *own, const struct l
             "needs the CA on this machine.\n\n");
     if (own->members_n < 2)
         return;
+    if (!invited)
+        buf_append_str(out, *local->wal_dir ? without_file : by_file);
     buf_append_str(out, invited ? by_invite : by_hand);
     for (size_t i = 0; i < own->members_n; i++) {
         const struct pb_member *m = &own->members[i];

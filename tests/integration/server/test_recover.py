@@ -86,6 +86,7 @@ def two_are_lost(scratch):
 
     said = recover("take", "--data-dir", left.data, input=b"yes\n")
     has(said, *(f"moat ctl member add {m.name} --peer-urls={m.peer_url}" for m in lost))
+    has(said, "If it already uses --members-file, it serves no clients")
     after = report(scratch, left)[1]
     check(after["cluster_id"] != before["cluster_id"], "the cluster's ID is another")
     same(after["voters"], [before["member_id"]], "voters")
@@ -104,6 +105,20 @@ def two_are_lost(scratch):
     wait_for(lambda: values(cluster, lost[1])[b"k0"] == b"new", 10, "a write at the others")
     cluster.same_data()
     return f"{KEYS} keys"
+
+
+@test("take does not suggest a members file to a member with --wal-dir, which could not use the file")
+def separate_wal(scratch):
+    cluster = Cluster(scratch)
+    left = cluster.members[0]
+    wal = ("--wal-dir", scratch.sub("wal"))
+    left.flags += wal
+    cluster.start()
+    fill(cluster)
+    cluster.kill()
+    said = recover("take", "--data-dir", left.data, *wal, "--yes")
+    has(said, "Then add the other members one at a time", "moat ctl member add")
+    check("members-file" not in said, said)
 
 
 @test("the commands that take --moved prints give a member its new peer URL, at which others can join")
