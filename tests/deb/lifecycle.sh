@@ -101,8 +101,8 @@ recover()
     follow etcd-2 replace-a-member "Replace the CA's machine" 1
     on etcd-2 systemctl is-active moat-ca
     install etcd-4 /opt/moat.deb
-    invites etcd-2 replace-a-member "Replace the CA's machine" 2
-    joins etcd-4 replace-a-member "Replace the CA's machine" 3 1
+    invites etcd-2 replace-a-member "Replace a lost member" 1 etcd-3 etcd-1
+    joins etcd-4 replace-a-member "Replace a lost member" 2 1
     wait $!
     soon healthy etcd-4 3
 }

@@ -281,8 +281,9 @@ recover_ca()
 
 replace_first()
 {
-    heading="Replace the CA's machine"
-    enrol etcd-2 "$(block replace-a-member "$heading" 2)" "$(block replace-a-member "$heading" 3)" etcd-4
+    heading="Replace a lost member"
+    enrol etcd-2 "$(block replace-a-member "$heading" 1 | sed s/etcd-3/etcd-1/)" \
+        "$(block replace-a-member "$heading" 2)" etcd-4
     for host in etcd-2 etcd-3 etcd-4; do soon healthy $host 3; done
     switch_on etcd-1
     for member in etcd-2 etcd-3 etcd-4; do

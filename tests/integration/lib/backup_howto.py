@@ -68,16 +68,21 @@ def restore(site, bucket, remaining=MEMBERS):
     return program.log()
 
 
+def names_and_paths():
+    """The manual's table, as {name after a switch from etcd: name in any other cluster}."""
+    page = (CHECKOUT / "docs/howto/recovery.md").read_text("utf-8")
+    return dict(re.findall(r"^\| [^|]+ \| `([^`]+)` \| `([^`]+)` \|$", page, re.M))
+
+
 def by_hand(block):
-    """A block's commands, with the names that the page's table gives for a cluster created by hand."""
-    rows = re.findall(r"^\| [^|]+ \| `([^`]+)` \| `([^`]+)` \|$", (CHECKOUT / PAGE).read_text("utf-8"), re.M)
-    names = dict(rows)
+    """A block's commands, with the names for a cluster that was created by hand."""
+    names = names_and_paths()
     return re.sub(r"[\w/-]+", lambda word: names.get(word[0], word[0]), block.text)
 
 
 def restore_snapshot(site, hosts):
     """Restore the admin host's backup.db in a cluster that was created by hand, and has a members file."""
-    _, restore_one, start, _ = blocks(PAGE, "Restore a cluster that came from etcd")
+    _, restore_one, start = blocks(PAGE, "Restore a cluster that came from etcd")
     site.on(hosts, "systemctl stop moat && cd /var/lib/moat && "
                    "if test -e moat; then mv --backup=numbered -T moat moat.old; fi")
     site.shell.sh(f"scp backup.db root@{hosts[0]}:")

@@ -22,8 +22,7 @@ def lose_credentials(operator, steps):
     operator.bucket.accounts = {NEW_ID: (NEW_SECRET, None)}
     operator.shell.fails("systemctl start moat-backup-drill")
     operator.values |= {"YOUR_KEY_ID": NEW_ID, "YOUR_SECRET": NEW_SECRET}
-    lines, = blocks(PAGE, "Replace the bucket's credentials", language="ini")
-    text = lines.text.replace("YOUR_KEY_ID", NEW_ID).replace("YOUR_SECRET", NEW_SECRET)
+    text = f"AWS_ACCESS_KEY_ID={NEW_ID}\nAWS_SECRET_ACCESS_KEY={NEW_SECRET}\n"
     operator.site.lab.write("/etc/moat/backup.env", text)
     operator.run(restart)
     for shell in (operator.shell, operator.site.shell):
@@ -36,9 +35,16 @@ def lose_backup_machine(operator):
                       "rm -rf /etc/moat/* /home/moat-backup*/.config .config/moat")
 
 
-def lose_restore_key(operator, stop, init, start, forget):
+def continue_backup(operator, connect):
+    """Start the backup on a machine that is enrolled, with the block `connect` in place of step 3."""
+    _, credentials, _, start, drill = blocks(PAGE, "Start the backup")
+    operator.run(credentials, connect, start, drill)
+
+
+def lose_restore_key(operator, steps):
+    init, forget = steps
     operator.shell.sh("mv /etc/moat/restore.key lost.key")
-    operator.run(stop, init, start, forget)
+    operator.run(init, *blocks(PAGE, "Start the backup")[3:], forget)
     has(operator.shell.sh("moat backup status"), "s3://acme/etcd-new", "passed")
     operator.shell.fails("moat backup restore --key lost.key s3://acme/etcd-new --out lost.db")
     operator.shell.fails(forget.text.strip())  # no member has the old report any more

@@ -25,7 +25,7 @@ def undo(site):
     mistake = await_backup(site.shell)
     site.shell.sh("moat ctl put /app/newer yes")
     numbers = {"revision 42": f"revision {mistake}", "revision 41": f"revision {mistake - 1}"}
-    follow(site.shell, blocks(PAGE, "Undo a mistake")[:3], numbers)
+    follow(site.shell, blocks(PAGE, "Undo a mistake"), numbers)
     same((value(site, "/app/config"), value(site, "/app/newer")), ("v1", "yes"))
 
 

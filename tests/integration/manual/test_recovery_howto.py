@@ -4,7 +4,8 @@ import re
 
 import buckets
 from backup_howto import MEMBERS, PAGE as BACKUP, await_backup
-from backup_losses import lose_backup_machine, lose_credentials, lose_restore_key, undo_deletion
+from backup_losses import (continue_backup, lose_backup_machine, lose_credentials, lose_restore_key,
+                           undo_deletion)
 from harness import WAIT_S, check, has, same, wait_for
 from hosts import Site
 from howto import blocks
@@ -67,9 +68,9 @@ def rebuild_ca(operator, host):
 
 def replace(operator, ca, *hosts):
     """Replace lost members, one at a time. The host `ca` has the CA."""
-    invite, join, health = blocks(REPLACE, "Replace a lost member")
+    invite, join = blocks(REPLACE, "Replace a lost member")
     said = "".join(operator.run(invite, join, values={"etcd-1": ca, "etcd-3": host}) for host in hosts)
-    operator.run(health, on=[ca])
+    operator.site.sh(ca, "moat ctl endpoint health --cluster")
     return said
 
 
@@ -90,18 +91,18 @@ def lose_client(operator, steps):
 
 
 def delete_keys(operator, steps):
-    *find, put_back, _ = steps
-    undo_deletion(operator, *find, put_back)
+    undo_deletion(operator, *steps)
 
 
 def lose_backup(operator, steps):
     site = operator.site
     site.shell.sh("cp -rL /home/moat-backup/.config/moat writer && cp -rL .config/moat admin")
-    revoke, install_key, init, _, start = steps
+    revoke, connect = steps
     lose_backup_machine(operator)
     operator.run(revoke)
     enrol_admin(operator)
-    operator.run(*blocks(BACKUP, "Start the backup")[:2], install_key, init, start)
+    operator.run(blocks(BACKUP, "Start the backup")[0])
+    continue_backup(operator, connect)
     is_refused(site, "writer")
     is_refused(site, "admin")
 
@@ -129,6 +130,7 @@ def lose_ca(operator, steps):
     has(site.run("etcd-2", "moat pki recover --recovery-key former.key --yes")[2], "not the recovery key")
     give_recovery_key(site, "etcd-2")
     operator.run(*steps)
+    replace(operator, "etcd-2", "etcd-1")
 
 
 def lose_quorum(operator, steps):
@@ -140,11 +142,12 @@ def lose_quorum(operator, steps):
     site.sh("etcd-1", "moat ctl get /app/count")
     replace_machines(site, "etcd-2", "etcd-3")
     give_recovery_key(site, "etcd-1")
-    has(operator.run(*steps), "`moat join --renew` on each client")
+    take, rebuild, *replace_one = steps
+    has(operator.run(take), "`moat join --renew` on each client")
     site.sh("etcd-1", "moat ctl put /alone yes")
     check(site.run("etcd-1", "systemctl is-active moat-ca")[0] != 0, "the survivor has an attendant")
-    said = rebuild_ca(operator, "etcd-1") + replace(operator, "etcd-1", "etcd-2", "etcd-3")
-    has(said, "revokes its certificates: moat invite --member --replace NAME")
+    has(operator.run(rebuild, *replace_one), "revokes its certificates: moat invite --member --replace NAME")
+    operator.run(*replace_one, values={"etcd-2": "etcd-3"})
     operator.run(*blocks(REPLACE, "Update the clients"))
 
 
@@ -229,21 +232,16 @@ def lose_everything(operator, steps):
     is_refused(site, "former")
 
 
-def lose_key_of_backup(operator, steps):
-    stop, init, _, start, forget = steps
-    lose_restore_key(operator, stop, init, start, forget)
-
-
 # Each group of losses happens to one cluster, in this order.
 MACHINES = {"One member": lose_member,
             "A client's machine or certificate": lose_client,
             "Keys that were deleted by mistake": delete_keys,
             "The bucket's credentials": lose_credentials,
             "The backup's machine": lose_backup,
-            "`restore.key`": lose_key_of_backup}
+            "`restore.key`": lose_restore_key}
 QUORUM = {"`recovery.key`, but not the CA": lose_recovery_key,
           "The CA's machine": lose_ca,
-          "The quorum (two of three members)": lose_quorum}
+          "Two of three members (the quorum)": lose_quorum}
 EVERYTHING = {"`recovery.key` and the CA": lose_key_and_ca,
               "All machines": lose_everything}
 ADDRESSES = {"All addresses (they have changed)": lose_addresses}

@@ -2,7 +2,8 @@
 
 import buckets
 from backup_howto import MEMBERS, PAGE as BACKUP, await_backup
-from backup_losses import lose_backup_machine, lose_credentials, lose_restore_key, undo_deletion
+from backup_losses import (continue_backup, lose_backup_machine, lose_credentials, lose_restore_key,
+                           undo_deletion)
 from harness import check, has, same, test
 from howto import blocks
 from losses import OTHER, Operator, renumber, replace_machines
@@ -32,7 +33,6 @@ def install_backup_files(operator):
     operator.shell.sh("install -g moat-backup -m 640 pki/ca.pem /etc/moat/ca.pem\n"
                       "install -g moat-backup -m 640 pki/issued/backup/cert.pem /etc/moat/backup.pem\n"
                       "install -g moat-backup -m 640 pki/issued/backup/key.pem /etc/moat/backup-key.pem")
-    operator.run(blocks(BACKUP, "Start the backup")[1])
 
 
 def start_backup(operator):
@@ -43,8 +43,9 @@ def start_backup(operator):
     site.shell.sh("moat ctl user grant-role backup moat:snapshot\n"
                   f"export AWS_ACCESS_KEY_ID={buckets.KEY_ID} AWS_SECRET_ACCESS_KEY={buckets.SECRET}")
     install_backup_files(operator)
-    operator.run(*blocks(BACKUP, "Back up a cluster that came from etcd"))
-    operator.run(*blocks(BACKUP, "Start the backup")[3:])
+    options, = blocks(BACKUP, "Back up a cluster that came from etcd", language="text")
+    operator.values["--config /etc"] = f"{options.text.strip()} {operator.values['--config /etc']}"
+    operator.run(*blocks(BACKUP, "Start the backup")[1:])
 
 
 def prepare_empty(operator, old=(), new=()):
@@ -61,18 +62,16 @@ def prepare_empty(operator, old=(), new=()):
 
 def lose_member(operator, steps):
     site = operator.site
-    change, start, health = steps
+    change, start = steps
     prepare_empty(operator, new=["etcd-3"])
     printed = [line for line in operator.run(change).splitlines() if line.startswith("ETCD_")]
     site.sh("etcd-3", f"cat >>{SETTINGS} <<'END'\n" + "\n".join(printed) + "\nEND")
     operator.run(start)
-    await_voters(site.shell, MEMBERS)
-    operator.run(health)
 
 
 def lose_listed_member(operator):
     """The cluster has a members file by now."""
-    _, start, _ = blocks(REPLACE, "Replace a member of a cluster that came from etcd")
+    _, start = blocks(REPLACE, "Replace a member of a cluster that came from etcd")
     prepare_empty(operator, old=["etcd-3"])
     has(operator.site.shell.fails("moat ctl member remove etcd-3"), "--members-file")
     operator.run(start)
@@ -92,23 +91,25 @@ def lose_client(operator, steps):
 
 def delete_keys(operator, steps):
     operator.shell.sh("cp /etc/own-ca/root*.pem .")
-    *find, _, put_back = steps
-    undo_deletion(operator, *find, put_back)
+    *find, put_back = steps
+    as_root = put_back.text.replace("--yes", "--yes --cert root.pem --cert-key root-key.pem")
+    undo_deletion(operator, *find, put_back._replace(text=as_root))
 
 
 def lose_backup(operator, steps):
-    _, install_key, _, init, start = steps
+    _, connect = steps
     lose_backup_machine(operator)
     install_backup_files(operator)
-    operator.run(install_key, init, start)
+    continue_backup(operator, connect)
 
 
 def lose_quorum(operator, steps):
     site = operator.site
-    take, start = steps
+    start, = steps
     site.switch_off("etcd-2", "etcd-3")
-    operator.run(take)
-    site.sh("etcd-1", "systemctl start etcd && ETCDCTL_ENDPOINTS=https://etcd-1:2379 moat ctl put /alone yes")
+    take = blocks(REPLACE, "Recover from the loss of a quorum")[0]
+    operator.run(take, values={"stop moat": "stop etcd", "start moat": "start etcd"})
+    site.sh("etcd-1", "ETCDCTL_ENDPOINTS=https://etcd-1:2379 moat ctl put /alone yes")
     site.boot("etcd-2", "etcd-3")
     prepare_empty(operator, old=["etcd-2"], new=["etcd-3"])
     use_members_file(site, MEMBERS, SETTINGS, "ini")
@@ -117,7 +118,7 @@ def lose_quorum(operator, steps):
 
 def lose_everything(operator, steps):
     site = operator.site
-    extract, restore, start, health = steps
+    extract, restore, start = steps
     prepare_empty(operator, new=MEMBERS)
     site.shell.sh("scp -p /etc/moat/restore.key root@etcd-1:")
     operator.reach_bucket("etcd-1")
@@ -125,7 +126,6 @@ def lose_everything(operator, steps):
     use_members_file(site, MEMBERS, SETTINGS, "ini")
     operator.run(start, on=MEMBERS)
     await_voters(site.shell, MEMBERS)
-    operator.run(health)
     check(await_backup(site.shell) > 2 * 10**9, "the revision was not raised")
 
 
@@ -155,7 +155,7 @@ def restore_database(operator, compare):
 def lose_addresses(operator, steps):
     site = operator.site
     compare, take, _ = blocks(REPLACE, "Change the addresses of all members")
-    _, restart = blocks(REPLACE, "Recover the quorum of a cluster that came from etcd")
+    restart, = blocks(REPLACE, "Recover the quorum of a cluster that came from etcd")
     renumber(site, 3)  # the URLs have host names, so the members find each other again
     check_cluster(operator)
     restore_database(operator, compare)
@@ -172,20 +172,15 @@ def lose_addresses(operator, steps):
     has(site.shell.sh("moat ctl member list"), *(f"https://10.0.0.1{n}:2380" for n in (1, 2, 3)))
 
 
-def lose_key_of_backup(operator, steps):
-    stop, _, init, start, forget = steps
-    lose_restore_key(operator, stop, init, start, forget)
-
-
 LOSSES = {"A client's machine or certificate": lose_client,
           "Keys that were deleted by mistake": delete_keys,
           "The bucket's credentials": lose_credentials,
           "The backup's machine": lose_backup,
           "One member": lose_member,
-          "The quorum (two of three members)": lose_quorum,
+          "Two of three members (the quorum)": lose_quorum,
           "All machines": lose_everything,
           "All addresses (they have changed)": lose_addresses,
-          "`restore.key`": lose_key_of_backup}
+          "`restore.key`": lose_restore_key}
 
 
 @test("the table recovers a cluster that came from etcd from every loss", tier="ci")

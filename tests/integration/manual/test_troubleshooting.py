@@ -2,8 +2,10 @@
 
 import re
 
-from backup_howto import follow
-from harness import check, has, peer, same, test, wait_for
+from backup_howto import follow, names_and_paths
+from degraded import Degraded
+from diagnosis import environment
+from harness import check, has, peer, run, same, test, wait_for
 from hosts import Site
 from howto import CHECKOUT, Shell, blocks
 from sshlab import WAIT_S, Lab
@@ -42,9 +44,9 @@ def shows(output, *messages):
 
 def switched_names():
     """What a reader replaces in the commands for a server that was switched from etcd, longest path first."""
-    names = {f"{DATA}.old/db": f"{ETCD_DATA}/member.old/snap/db", DATA: f"{ETCD_DATA}/member",
-             "/var/lib/moat": ETCD_DATA}
-    has((CHECKOUT / PAGE).read_text("utf-8"), *(f"`{path}`" for path in names.values()))
+    table = {moat: etcd for etcd, moat in names_and_paths().items()}
+    renamed = table[f"{DATA}/db"].replace("/member/", "/member.old/")
+    names = {f"{DATA}.old/db": renamed} | {path: table[path] for path in (DATA, "/var/lib/moat")}
     return names | {"stop moat": "stop etcd", "start moat": "start etcd", "moat:": "etcd:"}
 
 
@@ -78,6 +80,40 @@ def quotations(_):
     messages = quoted_messages()
     check(len(messages) > 30, messages)
     same([m for m in messages if not re.search(".*".join(map(re.escape, m.split("..."))), source)], [])
+
+
+@test("the steps for slow writes name a slow disk and a slow link, and the page's metrics exist", tier="ci")
+def slow_writes(scratch):
+    cluster = Degraded(scratch, volume_mb=200).start()
+    leader, slow_disk, far = cluster.roles()
+    client = cluster.client(leader)
+    variables = environment(scratch, ETCDCTL_ENDPOINTS=cluster.endpoints)
+    doctor, top = blocks(PAGE, "Writes are slow")
+
+    def output(line):
+        return run(["bash", "-c", line], env=variables)[1].decode()
+
+    def names(cause):
+        wait_for(lambda: client.put(b"a") and cause in output(doctor.text), 60, cause)
+
+    def milliseconds(member):
+        """The member's FSYNC P99 and RTT P99."""
+        printed = output(top.text)
+        top.check_output(printed)
+        row = re.search(rf"^ *{member.name} .*", printed, re.M)[0]
+        return [float(number) for number in re.findall(r"([\d.]+) ms", row)]
+
+    slow_disk.disk.delay(300)
+    names("the member's disk is slow")
+    wait_for(lambda: client.put(b"a") and milliseconds(slow_disk)[0] > 200, 60, "a high FSYNC P99")
+    slow_disk.disk.heal()
+    cluster.link(slow_disk, far, delay_ms=150)
+    names("is much slower than the route through another member")
+    wait_for(lambda: milliseconds(far)[1] > 200, 60, "a high RTT P99")
+
+    signs = re.findall(r"^\| A [^|]+ \| `(\w+)`", (CHECKOUT / PAGE).read_text("utf-8"), re.M)
+    same(len(signs), 5, signs)
+    has(output(f"curl -s --noproxy '*' {leader.url}/metrics"), *signs)
 
 
 @test("a full quota is cured by delete, compact, defrag and disarm")
@@ -139,7 +175,7 @@ def switched_server(scratch):
 
 
 @test("a cluster ID mismatch and a lost quorum are cured")
-def cluster(scratch):
+def mismatch_and_quorum(scratch):
     site = Site(scratch, *MEMBERS)
     shells = first, second, third = [host_shell(site, name) for name in MEMBERS]
     for shell, name, token in zip(shells, MEMBERS, ("blue", "blue", "green")):

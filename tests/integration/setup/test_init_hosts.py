@@ -62,6 +62,8 @@ def pages(scratch):
     check(site.run("etcd-1", "systemctl start moat")[0] != 0, "the first member has started without its data")
     wipe(site, "etcd-1", "/var/lib/moat-ca", "/etc/moat", "/home/root")
     reader.follow(blocks(REPLACE, "Replace the CA's machine"))
+    reader.follow(block._replace(text=block.text.replace("etcd-1", "etcd-2").replace("etcd-3", "etcd-1"))
+                  for block in blocks(REPLACE, "Replace a lost member"))
     same(members(site), voters(*MEMBERS))
     same(site.sh("etcd-1", "moat ctl get greeting"), "greeting\nhello\n")
 
@@ -107,7 +109,7 @@ def adopted(scratch):
     recover_quorum(site, MEMBERS[:1])
     for host in MEMBERS[1:]:
         reader.follow(block._replace(text=block.text.replace("etcd-3", host))
-                      for block in blocks(REPLACE, "Replace a lost member")[:2])
+                      for block in blocks(REPLACE, "Replace a lost member"))
     same(members(site), voters(*MEMBERS))
     site.sh("etcd-3", "test -d /var/lib/moat/moat.old && moat ctl get greeting | grep -x hello")
 
