@@ -38,6 +38,18 @@ static bool is_refused_by_peers(const void *subject, struct rule_values *w)
     return true;
 }
 
+static bool is_awaited_by_quorum(const struct exam *e, const struct survey_member *m)
+{
+    return !m->answered && !m->listed->is_learner && e->r->voters_answering <= e->r->voters / 2;
+}
+
+static bool holds_up_writes(const void *subject, struct rule_values *w)
+{
+    const struct subject *s = subject;
+    WORD(w->got, "%s", s->member->cause);
+    return survey_is_catching_up(s->member) && is_awaited_by_quorum(s->e, s->member);
+}
+
 static bool has_stalled(const void *subject, struct rule_values *w)
 {
     const struct subject *s = subject;
@@ -253,6 +265,11 @@ static const struct diag_rule member_rules[] = {
      .last = true},
     {"peer-refused", is_refused_by_peers, "members refuse each other: {got}", PEER_REFUSED_RULE,
      "{fix}", STATE, .last = true},
+    {"member-not-ready", holds_up_writes,
+     "writes fail, because the quorum needs this member, which is still {got}",
+     "an added voter counts towards the quorum even before it has caught up",
+     "wait until the member has caught up; next time, add the member with --learner", STATE,
+     .last = true},
     {"member-not-ready", has_stalled, "the member began to join, but has {got}",
      "a member serves clients only after it has caught up with the leader", "{fix}", STATE,
      .last = true},
@@ -416,7 +433,7 @@ static bool is_exempt(const struct exam *e, const struct survey_member *m)
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
     if (m->joining)
-        return survey_is_catching_up(m);
+        return survey_is_catching_up(m) && !is_awaited_by_quorum(e, m);
     return exam_refuses_client(e, m) || unmarked || is_behind_broken_link(e, m) ||
            exam_is_hidden(e, m) || (exam_lacks_relay(e, m) && !exam_expects_relay(e)) ||
            (m->listed->is_learner && exam_has_members_file(e)) ||

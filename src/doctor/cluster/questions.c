@@ -80,10 +80,14 @@ static void ask_members(struct target *t)
     target_ask(t, ASK_MEMBERS, METHOD_MEMBER_LIST, &(struct pb_member_list_request){0});
 }
 
-/* Only the metrics show whether a member without a client URL is receiving data. */
-static bool may_have_joiner(const struct pb_member_list_response *list)
+/* Only the metrics show whether a member without a client URL is receiving data. Such a member
+ * itself refuses to list the members. */
+static bool may_know_joiner(const struct target *t)
 {
-    for (size_t i = 0; list && i < list->members_n; i++)
+    const struct pb_member_list_response *list = t->questions[ASK_MEMBERS].response;
+    if (!list)
+        return t->connected && t->questions[ASK_MEMBERS].status.code == GRPC_UNAVAILABLE;
+    for (size_t i = 0; i < list->members_n; i++)
         if (list->members[i].client_urls_n == 0)
             return true;
     return false;
@@ -95,7 +99,7 @@ void questions_ask_server(struct target *t, enum survey_depth depth)
     target_ask(t, ASK_STATUS, METHOD_STATUS, &(struct pb_status_request){0});
     ask_members(t);
     if (depth >= SURVEY_METRICS || t->shared->opt->with_metrics || question_is_denied(status) ||
-        target_was_dropped(t) || may_have_joiner(t->questions[ASK_MEMBERS].response))
+        target_was_dropped(t) || may_know_joiner(t))
         target_fetch_metrics(t);
     if (depth >= SURVEY_METRICS && (status->response || question_is_denied(status)))
         ask_read(t, status->response);

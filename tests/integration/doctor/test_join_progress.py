@@ -7,7 +7,7 @@ from catchup import Grown
 from harness import MOAT, WAIT_S, check, has, run, same, test, wait_for
 from hosts import Site
 from invited import tokens_in
-from previous_release import ctl
+from previous_release import LAST_RELEASE, ctl, require
 from routes import both_routes
 from status_page import Web, text_of
 
@@ -46,6 +46,33 @@ def receiving(scratch):
         said = doctor(*endpoints)
         has(said, "Found 0 errors", f"member {member.name}: it is joining")
         check(not re.search(FAULTS, said), said)
+
+
+@test("a joining voter that the quorum needs is reported, because writes fail")
+def awaited(scratch):
+    cluster = Grown(scratch, "--snapshot-send-rate=40000", "--strict-reconfig-check=false",
+                    "--election-timeout=1000")
+    member = cluster.make()
+    cluster.ctl(cluster.first)("member", "add", member.name, "--peer-urls", member.peer_url)
+    cluster.introduce(member, cluster.members, "existing")
+    member.spawn()
+    wait_for(lambda: re.search(f"writes fail, .* still {RECEIVING}", doctor(cluster.first)), WAIT_S,
+             "the finding")
+
+
+@test("a joining member reports its own progress if the leader runs the last release")
+def old_leader(scratch):
+    cluster = slow_cluster(scratch)
+    first = cluster.first
+    first.stop()
+    command = first.command
+    first.command = lambda: [require(LAST_RELEASE), *command()[1:]]
+    cluster.start()
+    member = cluster.join(cluster.make())
+    member.logs("peer.state_asked")
+    has(top(cluster), "not started")
+    wait_for(lambda: "it is joining" in doctor(first, member), WAIT_S, "the progress")
+    Web(scratch, "--endpoints", f"{first.url},{member.url}").shows("members", f"Joining {RECEIVING}")
 
 
 @test("a joining member whose transfer has stalled is reported", tier="ci")
