@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Reads front-door.toml, the list of the parsers that an unauthenticated peer can reach.
 
-As a program, it checks without CBMC that the list, the proofs and docs/testing.md still match the sources."""
+As a program, it checks without CBMC that the list, the proofs and the manual still match the sources."""
 
 import ast
 import dataclasses
@@ -16,7 +16,8 @@ from instrument import ProofError, find_function, plant_bug, without_texts
 
 HERE = Path("tests/proofs")
 LIST = HERE / "front-door.toml"
-MANUAL = Path("docs/testing.md")
+TABLE = Path("docs/internals/proofs.md")
+PAGES_WITH_CLAIM = (Path("docs/testing.md"), Path("README.md"), Path("SECURITY.md"))
 PLANTED = re.compile(r'^ +PLANTED\(((?:"(?:\\.|[^"\\])*"|[^")])*)\)', re.M)
 
 
@@ -74,13 +75,13 @@ def outdated_loops() -> Iterator[str]:
 
 def problems() -> Iterator[str]:
     parsers = read_parsers()
-    manual = MANUAL.read_text(encoding="utf-8")
+    table = TABLE.read_text(encoding="utf-8")
     for parser in parsers:
         yield from missing_parts(parser)
-        if f"\n{parser.row}" not in manual:
-            yield f'{MANUAL}: the table of proofs needs a row that begins with "{parser.row}"'
+        if f"\n{parser.row}" not in table:
+            yield f'{TABLE}: the table of proofs needs a row that begins with "{parser.row}"'
     claim = f"{sum(not parser.bound for parser in parsers)} of the {len(parsers)} parsers"
-    for page in (MANUAL, Path("README.md"), Path("SECURITY.md")):
+    for page in PAGES_WITH_CLAIM:
         if claim not in " ".join(page.read_text(encoding="utf-8").split()):
             yield f'{page}: the page must say "{claim}", to agree with {LIST}'
     yield from outdated_loops()
