@@ -5,6 +5,7 @@
 #include "core/base/must.h"
 #include "core/base/text.h"
 #include "core/cli/environment.h"
+#include "core/cli/progress.h"
 #include "core/text/fields.h"
 #include "core/text/gotext.h"
 #include "net/fetch/get.h"
@@ -223,6 +224,7 @@ static void on_trouble(void *arg, const char *sentence)
 {
     const struct ctl *ctl = arg;
     bool warned = false;
+    progress_clear();
     for (size_t i = 0; i < ctl->settings.endpoints_n && !warned; i++)
         warned = warn_if_waiting(ctl, ctl->settings.endpoints[i], sentence);
     if (!warned)

@@ -27,7 +27,7 @@ void progress_report(void *arg, uint64_t done, uint64_t total);
 void progress_show(struct progress *p, struct slice line);
 
 /* Erase the line on a terminal; the next update draws it again. Call this before printing anything
- * else. cli_print, cli_fail and setup_say call it themselves. */
+ * else. cli_print, cli_fail, setup_say and the prompts call it themselves. */
 void progress_clear(void);
 
 #endif

@@ -1,6 +1,7 @@
 #include "core/cli/prompt.h"
 
 #include "core/base/text.h"
+#include "core/cli/progress.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -24,6 +25,7 @@ static ssize_t read_answer(int fd, const struct termios *shown, const char *prom
         sigaddset(&waiting, numbers[i]);
     sigprocmask(SIG_BLOCK, &waiting, &before); /* NOLINT(concurrency-mt-unsafe): one thread */
     int signals = signalfd(-1, &waiting, SFD_CLOEXEC);
+    progress_clear();
     if (secret)
         hidden.c_lflag &= ~(tcflag_t)ECHO;
     tcsetattr(fd, TCSAFLUSH, &hidden);
@@ -73,6 +75,7 @@ enum rc prompt_confirm(const char *question)
     char line[16];
     if (!isatty(STDIN_FILENO))
         return RC_NOT_FOUND;
+    progress_clear();
     fflush(stdout);
     fprintf(stderr, "%s [y/N] ", question);
     struct slice answer = text_trim(slice_str(fgets(line, sizeof(line), stdin) ? line : ""));

@@ -1,0 +1,3 @@
+test(folder / 'setup',
+  executable('test_setup', 'setup.c', dependencies: [folders['setup/command'], cmocka]),
+  kwargs: tap)
