@@ -81,6 +81,9 @@ bool trial_allows_edits(const struct subject *s, const struct edit *edits, struc
 bool trial_allows_text(const struct subject *s, const struct buf *text,
                        const struct conf_flag *changed, struct err *why);
 
+/* Read the settings that the server would have with this text. Call conf_fini in any case. */
+bool trial_read_text(const struct subject *s, const struct buf *text, struct conf *out);
+
 /* ---- settings.c ---- */
 
 /* Return the first listen URL that uses TLS, or NULL. */

@@ -61,7 +61,7 @@ static const struct diag_rule rules[] = {
     {"clients-no-crl", settings_no_crl,
      "client certificates are accepted without a revocation list, so a revoked certificate works "
      "until it expires",
-     "revocation takes effect only with --client-crl-file", "{fix}", ABOUT_CLIENTS,
+     "revocation takes effect only if the server has a revocation list", "{fix}", ABOUT_CLIENTS,
      .warning = true},
     {"peers-skip-verify", settings_any_address,
      "a peer's address is not compared with its certificate, so every certificate from the peer "

@@ -140,9 +140,24 @@ static bool fix_and_warn(const struct subject *s, struct rule_values *w, const s
     return true;
 }
 
-static bool advise(struct rule_values *w, const char *text)
+/* A server with a configuration file ignores its flags, so replace each with its key. */
+static char *name_settings(const struct subject *s, const char *text)
 {
-    w->fix = mem_strdup(text);
+    struct buf out = {0};
+    for (const char *at; *s->conf->config_file && (at = strstr(text, "--"));) {
+        size_t n = strspn(at, "abcdefghijklmnopqrstuvwxyz-");
+        const struct conf_flag *flag = conf_flag_find(slice_of(at + 2, n - 2));
+        buf_append(&out, text, (size_t)(at - text) + (flag ? 0 : n));
+        buf_append_str(&out, flag ? conf_yaml_path(flag) : "");
+        text = at + n;
+    }
+    buf_append(&out, text, strlen(text) + 1);
+    return (char *)out.p;
+}
+
+static bool advise(const struct subject *s, struct rule_values *w, const char *text)
+{
+    w->fix = name_settings(s, text);
     return true;
 }
 
@@ -167,8 +182,9 @@ static bool fix_with_certificate(const struct subject *s, struct rule_values *w,
     AUTO(mem_free_at) char *name = mem_printf("%s-%s", s->conf->name, profile);
     AUTO(mem_free_at)
     char *issue = edit_shell("moat pki issue %s --profile %s --host %s", name, profile, url->host);
+    AUTO(mem_free_at) char *steps = name_settings(s, then);
     w->fix =
-        mem_printf("%s  # on the CA's machine (`moat pki init` creates a CA); %s", issue, then);
+        mem_printf("%s  # on the CA's machine (`moat pki init` creates a CA); %s", issue, steps);
     return true;
 }
 
@@ -241,16 +257,16 @@ static bool requires_certificates(const struct conf_tls *tls)
     return tls->ask || *tls->ca;
 }
 
-static const char *effect_of(const struct conf *conf, const struct conf_flag *flag)
+/* Say whom the edited configuration file would lock out. */
+static const char *effect_of(const struct subject *s, const struct buf *edited)
 {
-    if (strcmp(flag->name, "trusted-ca-file") == 0 || strcmp(flag->name, "client-cert-auth") == 0)
-        return requires_certificates(&conf->client_tls) ? ""
-                                                        : "; clients will then need certificates";
-    if (strcmp(flag->name, "peer-trusted-ca-file") == 0 ||
-        strcmp(flag->name, "peer-client-cert-auth") == 0)
-        return requires_certificates(&conf->peer_tls)
-                   ? ""
-                   : "; the other members will then need certificates";
+    AUTO(conf_fini) struct conf then = {0};
+    if (!trial_read_text(s, edited, &then))
+        return "";
+    if (requires_certificates(&then.client_tls) && !requires_certificates(&s->conf->client_tls))
+        return "; clients will then need certificates";
+    if (requires_certificates(&then.peer_tls) && !requires_certificates(&s->conf->peer_tls))
+        return "; the other members will then need certificates";
     return "";
 }
 
@@ -274,7 +290,7 @@ static char *fix_spelling(const struct subject *s, const char *note, struct err 
         return mem_printf("%s  # deletes this key, because %s is already set", command, meant);
     if (!command || !trial_allows_text(s, &edited, flag, why))
         return NULL;
-    return mem_printf("%s  # then restart the server%s", command, effect_of(s->conf, flag));
+    return mem_printf("%s  # then restart the server%s", command, effect_of(s, &edited));
 }
 
 /* Return the command that corrects a misspelled or older key of this flag, or NULL. Another finding
@@ -308,9 +324,10 @@ static bool fix_require_certificates(const struct subject *s, struct rule_values
         return fix_and_warn(s, w, EDITS({trust, ca}), effect);
     if (*tls->ca || ca)
         return fix_and_warn(s, w, EDITS({ask, "true"}, {*tls->ca ? NULL : trust, ca}), effect);
-    w->fix = mem_printf("set --%s=true, and set --%s to the CA that issues the certificates", ask,
-                        trust);
-    return true;
+    AUTO(mem_free_at)
+    char *text = mem_printf("set --%s to true, and set --%s to the CA that issues the certificates",
+                            ask, trust);
+    return advise(s, w, text);
 }
 
 static char *fix_duplicate(const struct subject *s, const char *note)
@@ -422,10 +439,12 @@ bool settings_auto_tls(const void *subject, struct rule_values *w)
     const char *p = s->side->peers ? "peer-" : "";
     if (!tls->automatic || *tls->cert || side_uses_pki(s) || !name_url(side_tls_url(s->side), w))
         return false;
-    w->fix = mem_printf("get a certificate from a CA (`moat pki issue`), and replace --%sauto-tls "
-                        "with --%scert-file, --%skey-file and --%strusted-ca-file; " NEW_CLUSTER,
-                        p, p, p, p);
-    return true;
+    AUTO(mem_free_at)
+    char *text =
+        mem_printf("get a certificate from a CA (`moat pki issue`), and replace --%sauto-tls "
+                   "with --%scert-file, --%skey-file and --%strusted-ca-file; " NEW_CLUSTER,
+                   p, p, p, p);
+    return advise(s, w, text);
 }
 
 /* Self-signed peers have a rule of their own. */
@@ -458,8 +477,9 @@ bool settings_no_crl(const void *subject, struct rule_values *w)
     AUTO(mem_free_at) char *secret = find_beside(s, tls->ca, (const char *const[]){"..data", NULL});
     if (secret && *s->conf->members_file)
         return false;
-    return advise(w, "create a revocation list with the client CA (`moat pki crl` or `openssl ca "
-                     "-gencrl`), and set --client-crl-file to that file");
+    return advise(s, w,
+                  "create a revocation list with the client CA (`moat pki crl` or `openssl ca "
+                  "-gencrl`), and set --client-crl-file to that file");
 }
 
 /* Is a peer limited by more than its CA? */
@@ -502,9 +522,10 @@ bool settings_shared_ca(const void *subject, struct rule_values *w)
         return fix_and_warn(
             s, w, EDITS({"peer-identity", "san"}),
             "a member whose certificate lacks the host of its peer URL is then locked out");
-    return advise(w, "issue the members' certificates from a separate CA, and set "
-                     "--peer-trusted-ca-file to that CA; or give all members' certificates one "
-                     "common name, and set --peer-cert-allowed-cn to that name");
+    return advise(s, w,
+                  "issue the members' certificates from a separate CA, and set "
+                  "--peer-trusted-ca-file to that CA; or give all members' certificates one "
+                  "common name, and set --peer-cert-allowed-cn to that name");
 }
 
 /* ---- One URL ---- */
@@ -537,7 +558,7 @@ bool settings_http_with_cert_auth(const void *subject, struct rule_values *w)
         return false;
     return has_certificate(s)
                ? fix_urls(s, w)
-               : advise(w, "give the server a certificate and key, and use https; " NEW_CLUSTER);
+               : advise(s, w, "give the server a certificate and key, and use https; " NEW_CLUSTER);
 }
 
 bool settings_limits_unchecked(const void *subject, struct rule_values *w)

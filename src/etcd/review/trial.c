@@ -172,3 +172,8 @@ bool trial_allows_text(const struct subject *s, const struct buf *text,
                             .loads = changed->group == CONF_SECURITY ? LOADS_ALL : LOADS_USED};
     return try_start(&t, why) == RC_OK && !is_beyond_trial(changed);
 }
+
+bool trial_read_text(const struct subject *s, const struct buf *text, struct conf *out)
+{
+    return load(&(struct trial){s, text}, out, &(struct err){0}) == RC_OK;
+}

@@ -240,6 +240,19 @@ def renamed_and_required(scratch):
     check("need certificates" not in fix, "they need certificates already", fix)
 
 
+@test("a fix promises certificates only if they follow, and names keys if the server has a file")
+def hints(scratch):
+    machine = prepared(scratch)
+    for value in ("false", "true"):
+        reset(machine, HTTPS + CLIENTS + f"  client-cert-auht: {value}\n")
+        fix = machine.finds("setting-ignored", "sed -i", flags=FILE)["fix"]
+        same("need certificates" in fix, value == "true", fix)
+    reset(machine, HTTPS + CLIENTS + CA)
+    machine.sh("rm tls/crl.pem", "ann")
+    finding = machine.finds("clients-no-crl", "set client-transport-security.crl-file to", flags=FILE)
+    check("--" not in finding["fix"] + finding["rule"], finding)
+
+
 @test("a key is not renamed if the server would then not start, or if only a start can tell")
 def unsafe_renaming(scratch):
     machine = prepared(scratch)
