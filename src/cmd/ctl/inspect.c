@@ -7,6 +7,7 @@
 #include "cmd/ctl/user_usage.h"
 #include "core/cli/table.h"
 #include "core/text/gotext.h"
+#include "etcd/client/usage.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -104,7 +105,8 @@ static void du_note(struct text_table *b, struct pb_weight w, struct pb_weight t
  * a pointer to this struct as a pointer to the response. */
 struct du {
     struct pb_usage_response usage;
-    int64_t history; /* bytes used by old revisions; 0 if unknown or none */
+    size_t all_groups_n; /* including those beyond --limit */
+    int64_t history;     /* bytes used by old revisions; 0 if unknown or none */
 };
 
 /* Return the size of all old revisions, or 0 if it is unknown. The size is known only for the whole
@@ -130,6 +132,17 @@ static void du_history(struct text_table *b, int64_t bytes, int64_t revisions)
     buf_append_str(table_cell(b), "(history: compaction frees it)");
 }
 
+/* Return true if usage_expand has split this prefix, so that its row has only the remaining keys.
+ */
+static bool is_split(const struct du *du, struct slice prefix)
+{
+    for (size_t i = 0; i < du->all_groups_n; i++)
+        if (du->usage.groups[i].prefix.n > prefix.n &&
+            slice_has_prefix(du->usage.groups[i].prefix, prefix))
+            return true;
+    return false;
+}
+
 static void du_simple(const struct ctl *ctl, const void *reply)
 {
     static const char *const head[] = {"size", "share", "keys", "revisions", "churn", "prefix"};
@@ -139,8 +152,12 @@ static void du_simple(const struct ctl *ctl, const void *reply)
     struct text_table b;
     struct buf out = {0};
     table_init(&b, head, ARRAY_LEN(head));
-    for (size_t i = 0; i < r->groups_n; i++)
-        append_key(ctl, r->groups[i].prefix, du_row(&b, weight_of(r->groups[i].weight), total));
+    for (size_t i = 0; i < r->groups_n; i++) {
+        struct buf *cell = du_row(&b, weight_of(r->groups[i].weight), total);
+        append_key(ctl, r->groups[i].prefix, cell);
+        if (is_split(du, r->groups[i].prefix))
+            buf_append_str(cell, " (keys directly below)");
+    }
     du_note(&b, rest_of(r), total, "(smaller prefixes)");
     du_note(&b, weight_of(r->direct), total, "(keys directly below)");
     du_note(&b, weight_of(r->unsplit), total, "(not split: too many prefixes)");
@@ -186,6 +203,12 @@ static size_t du_limit(const struct ctl *ctl)
     return people ? DU_LINES : SIZE_MAX;
 }
 
+static bool ask_usage(void *ctl, const struct pb_usage_request *request,
+                      struct pb_usage_response *out)
+{
+    return ctl_try(ctl, METHOD_USAGE, request, out) == RC_OK;
+}
+
 int cmd_du(struct ctl *ctl)
 {
     struct pb_usage_request request = {.delimiter = slice_str(flag_string(ctl->flags, "delimiter")),
@@ -205,10 +228,14 @@ int cmd_du(struct ctl *ctl)
         return code;
     if (ctl_try(ctl, METHOD_USAGE, &request, r) != RC_OK)
         return no_answer(ctl);
+    if (request.prefix.n == 0 && (ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE)) {
+        if (ctl->args.n == 0)
+            usage_expand(&(struct usage_source){ask_usage, ctl, &ctl->arena}, request, r);
+        du.all_groups_n = r->groups_n;
+        du.history = history_bytes(ctl, r);
+    }
     size_t limit = du_limit(ctl);
     r->groups_n = r->groups_n < limit ? r->groups_n : limit;
-    if (request.prefix.n == 0 && (ctl->format == FORMAT_SIMPLE || ctl->format == FORMAT_TABLE))
-        du.history = history_bytes(ctl, r);
     return print_reply(ctl, &form_du, &du);
 }
 

@@ -1,6 +1,7 @@
 #include "doctor/status/inspector.h"
 
 #include "core/base/mem.h"
+#include "etcd/client/usage.h"
 
 #include <stdlib.h>
 
@@ -90,6 +91,20 @@ static const struct survey_server *server_for_usage(const struct survey_result *
     return r->reference;
 }
 
+struct usage_call {
+    const struct round *round;
+    const struct survey_server *server;
+    struct arena *arena;
+};
+
+static bool ask_usage(void *arg, const struct pb_usage_request *request,
+                      struct pb_usage_response *out)
+{
+    const struct usage_call *c = arg;
+    return ask(c->round, c->server, (struct client_request){METHOD_USAGE, request}, c->arena,
+               out) == VIEW_AVAILABLE;
+}
+
 static void update_space(struct inspector *in, const struct round *round, struct view_space *s)
 {
     const struct pb_usage_request request = {
@@ -111,6 +126,10 @@ static void update_space(struct inspector *in, const struct round *round, struct
     uint64_t began = blocking_now_ns();
     call->access =
         ask(round, server, (struct client_request){METHOD_USAGE, &request}, &arena, &usage);
+    if (call->access == VIEW_AVAILABLE)
+        usage_expand(
+            &(struct usage_source){ask_usage, &(struct usage_call){round, server, &arena}, &arena},
+            request, &usage);
     uint64_t pause_ms = (blocking_now_ns() - began) * INSPECTOR_USAGE_FACTOR / NS_PER_MS;
     if (pause_ms < INSPECTOR_USAGE_MS_MIN || call->access != VIEW_AVAILABLE)
         pause_ms = INSPECTOR_USAGE_MS_MIN;

@@ -14,6 +14,7 @@ lib = static_library(folder.underscorify(), files(
   'session.c',
   'snapshot.c',
   'status.c',
+  'usage.c',
   'v2.c',
   'v2_json.c',
   'v2_keys.c',

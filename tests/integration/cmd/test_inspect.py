@@ -95,6 +95,31 @@ def du(scratch):
         same(text(told(server.address, "du", "--delimiter", "s")["prefix"]), "/regis")
 
 
+@test("moat ctl du splits a prefix that holds nearly everything, unless its parts are all small")
+def du_descends(scratch):
+    server = scratch.server()
+    server.start()
+
+    def rows(*words):
+        """The prefixes with their numbers of keys, which must add up."""
+        lines = [line.split(maxsplit=6) for line in good(server.address, "du", *words).splitlines()[1:]]
+        same(sum(int(line[3]) for line in lines[:-1]), int(lines[-1][3]), lines)
+        return [(line[6], int(line[3])) for line in lines[:-1]]
+
+    with server.client() as client:
+        for key in (b"greeting", b"/alone", b"/small/key"):
+            client.put(key, b"hello")
+        for i in range(30):
+            client.put(b"/blobs/%d/data" % i, b"v" * 1000)
+        rest = [("/small/", 1), ("/ (keys directly below)", 1), ("(keys directly below)", 1)]
+        same(rows(), [("/blobs/", 30), *rest])
+        same(rows("--limit", "1"), [("/blobs/", 30), ("(smaller prefixes)", 2), rest[-1]])
+        same([text(g["prefix"]) for g in told(server.address, "du")["groups"]], ["/"])
+        client.put(b"/blobs/big/one", b"v" * 1000000)
+        same(rows()[0], ("/blobs/big/", 1))
+        same(rows("/")[0], ("/blobs/", 31))
+
+
 def stuck_watch(address):
     """A watch of /hot/ whose client takes nothing."""
     wire = h2.Wire(address, window=1000).settle()

@@ -92,6 +92,14 @@ def plain_keys(scratch):
     check("<script" not in page, page)
 
 
+@test("a prefix that holds nearly everything is split")
+def dominant_prefix(scratch):
+    server = started(scratch)
+    for key, size in ((b"greeting", 5), (b"/blobs/a", 50000), (b"/small/a", 1000)):
+        server.client().put(key, b"x" * size)
+    Web(scratch, "--endpoints", server.url).shows("space", "/blobs/ 1 50.* /small/ 1 1.* greeting 1")
+
+
 @test("web starts while its SSH host is down, but not if that host rejects the key")
 def ssh_host_down(scratch):
     lab = Lab(scratch, "ann")
