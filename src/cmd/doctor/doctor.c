@@ -1,29 +1,20 @@
-/* doctor - `moat doctor` without a subcommand. It examines this machine (doctor/machine), surveys
- * the cluster (doctor/cluster), and prints one report. */
+/* doctor - `moat doctor` without a subcommand, and `moat status`. Both examine this machine and the
+ * cluster (doctor/checkup), and print one report. */
 #include "cmd/doctor/doctor.h"
 
 #include "cmd/common/cmd.h"
 #include "core/base/text.h"
 #include "core/os/clock.h"
-#include "doctor/cluster/backups.h"
+#include "doctor/checkup/brief_run.h"
+#include "doctor/checkup/checkup.h"
 #include "doctor/cluster/layout_summary.h"
-#include "doctor/cluster/login_guard.h"
-#include "doctor/cluster/options.h"
-#include "doctor/cluster/switch_summary.h"
 #include "doctor/machine/empty_store.h"
-#include "pki/ca/ca.h"
 #include "pki/doctor/report.h"
-#include "setup/attendant/invitation.h"
-#include "setup/connect/connection.h"
 #include "setup/connect/flags.h"
 
-#include <stdlib.h>
 #include <unistd.h>
 
-/* An election or a change of members passes in a moment. If a survey that took less than QUICK_MS
- * has seen such a state, it is repeated once after PAUSE_MS. */
-#define QUICK_MS 200u
-#define PAUSE_MS 250u
+#define EMPTY_ENDPOINT "--endpoints has an empty entry: use URL[,URL...]"
 
 const char doctor_about[] =
     "Examines this machine and the whole cluster, which may be moat's or etcd's, and prints the\n"
@@ -41,242 +32,29 @@ const struct flag doctor_flags[] = {
     {"command-timeout", FLAG_DURATION, NULL, "how long to wait for the members (default 1.4s)"},
     {"config-file", FLAG_STRING, NULL, "examine the server that this file configures"},
     {"data-dir", FLAG_STRING, NULL, "check whether etcd's data in this directory can be switched"},
+    {"verbose", FLAG_BOOL, NULL, "also print the endpoints, and what was checked", 'v'},
     {"wal-dir", FLAG_STRING, "", "etcd's separate WAL directory, for --data-dir"},
     {"write-out", FLAG_STRING, "simple", "output format: json, simple", 'w'},
 };
 
-struct doctor {
-    struct rule_report report;
-    struct machine machine;
-    struct connection connection;
-    struct login_guard guard;
-    struct err failure; /* why the connection settings cannot be used */
-    const char *source; /* where they came from; NULL if they name no endpoint */
-    struct survey_options options;
-    struct cluster_context context;
-    struct survey *survey;              /* `backups` points into its result */
-    const struct survey_result *result; /* may be NULL */
-    struct bucket *bucket;              /* may be NULL */
-    struct backups backups;
-    struct switch_summary summary;
-    const char *data_dir; /* may be NULL */
-    int64_t now_s;
-    char *leader_move; /* may be NULL */
-    bool unexamined;
+const char status_about[] =
+    "Says within 3 s and in at most ten lines whether everything is all right, what this machine\n"
+    "is, and how the cluster is doing. `moat doctor` prints all problems, with their fixes.\n\n"
+    "Exit status: 0 no problems, 1 problems found or state unknown, 2 invalid command line.";
+
+const struct flag status_flags[] = {
+    CONNECT_FLAGS(CONNECT_SHORT_HELP),
+    CONNECT_KEY_FLAG("key"),
+    {"command-timeout", FLAG_DURATION, NULL, "time limit of the whole command (default 2.8s)"},
 };
 
-/* Return the server whose settings lead to the cluster, or NULL. */
-static const struct machine_server *choose_server(const struct machine *m)
-{
-    const struct machine_server *chosen = NULL;
-    for (size_t i = 0; i < m->server_count; i++)
-        if (*m->servers[i].client_urls && (!chosen || (m->servers[i].running && !chosen->running)))
-            chosen = &m->servers[i];
-    return chosen;
-}
-
-/* Returns false after printing a mistake in the command line. */
-static bool prepare_connection(struct doctor *d, const struct cli *cli)
-{
-    const struct machine_server *server = choose_server(&d->machine);
-    struct connection *c = &d->connection;
-    struct connect_sources sources = {.flags = &cli->flags,
-                                      .all_members = true,
-                                      .avoid = login_guard_avoid,
-                                      .avoid_arg = &d->guard,
-                                      .renews_later = true};
-    if (server)
-        sources.fallback = (struct connect_fallback){
-            .endpoints = server->client_urls,
-            .cacert = server->cacert,
-            .cert = server->cert,
-            .key = server->key,
-            .preferred = d->data_dir || flag_changed(&cli->flags, "config-file"),
-            .stranger = server->stranger};
-    enum rc rc = connect_prepare(c, &sources, &connect_policy_ctl, &d->failure);
-    cli_print(&c->choice.warnings, stderr);
-    if (rc == RC_INVALID) {
-        cli_fail(2, "%s", d->failure.text);
-        return false;
-    }
-    if (rc == RC_OK) {
-        login_guard_begin(&d->guard, c);
-        connect_renew(&c->choice, &c->loop, &c->settings);
-    }
-    if (c->settings.endpoints_n > 0) {
-        d->source = connect_describe_sources(&c->choice, server ? server->where : "");
-        d->options.connect = c->settings;
-        d->context = cluster_context_of(&c->choice);
-        survey_add_local_server(&c->choice, server, &d->options, &d->context);
-    }
-    return true;
-}
-
-/* The CA directory is the one that the client directory names, or the one that holds --cacert. */
-static bool open_ca(const struct doctor *d, struct arena *arena, struct ca_dir *ca)
-{
-    const struct connect_directory *directory = &d->connection.choice.directory;
-    const char *dir = directory->applies ? directory->profile.settings.ca_dir : "";
-    const char *cacert = d->options.connect.tls.cacert;
-    const char *slash = strrchr(cacert, '/');
-    if (!*dir && slash)
-        dir = arena_string(arena, slice_of(cacert, (size_t)(slash - cacert)));
-    struct err err = {0};
-    return *dir && ca_open(ca, dir, CHAIN_LOG_READ, d->now_s, &err) == RC_OK;
-}
-
-/* See cluster_context.abandoned_size. */
-static size_t find_abandoned_size(const char *ca_dir, int64_t now_s)
-{
-    AUTO(invitations_fini) struct invitations list = {0};
-    struct err unused = {0};
-    size_t size = 0;
-    if (invitations_load(ca_dir, &list, &unused) != RC_OK)
-        return 0;
-    for (size_t k = 0; k < list.n; k++) {
-        const struct invitation *i = &list.v[k];
-        bool expired = i->state == INVITATION_EXPIRED ||
-                       (i->state == INVITATION_OPEN && i->expires_s <= now_s);
-        if (i->terms.kind == TOKEN_MEMBER && !expired && i->state < INVITATION_HELD)
-            return 0;
-        if (expired && i->terms.members > 0)
-            size = (size_t)i->terms.members;
-    }
-    return size;
-}
-
-static bool may_pass(const struct survey_result *r, const struct cluster_context *context)
-{
-    struct rule_report trial = {0};
-    bool passing = false;
-    cluster_examine(r, context, &trial);
-    for (size_t i = 0; i < trial.n; i++)
-        passing |= (trial.v[i].rule->about &
-                    (CLUSTER_RULE_STATE | CLUSTER_RULE_MEASURED | CLUSTER_RULE_TRANSIENT)) != 0;
-    rule_report_fini(&trial);
-    return passing && r->reference;
-}
-
-static const struct survey_result *run_survey(struct doctor *d, struct survey *survey)
-{
-    uint64_t quick_ns = blocking_deadline(QUICK_MS);
-    const struct survey_result *r = survey_run(survey, SURVEY_THOROUGH);
-    if (blocking_now_ns() > quick_ns || !may_pass(r, &d->context))
-        return r;
-    uint64_t until_ns = blocking_deadline(PAUSE_MS);
-    while (blocking_now_ns() < until_ns)
-        (void)blocking_loop_wait(&d->connection.loop, until_ns, -1);
-    return survey_run(survey, SURVEY_THOROUGH);
-}
-
-static void report_no_cluster(struct doctor *d)
-{
-    static const struct diag_rule rule = {
-        "no-cluster",
-        .rule = "`moat doctor` needs a server on this machine, or the endpoints of one",
-        .warning = true};
-    static const char cause[] = "no server is configured or running on this machine, and no "
-                                "endpoints are set by flags, variables or a client directory";
-    if (d->machine.service_count > 0 || d->bucket)
-        rule_report_skipped(&d->report, "a cluster", "%s; pass --endpoints", cause);
-    else
-        rule_report_add(&d->report, &rule, "this machine", cause,
-                        "moat doctor --endpoints https://HOST:2379  # or create a cluster with "
-                        "`moat init`, or get access to one with `moat join TOKEN`");
-}
-
-static void report_unusable_settings(struct doctor *d)
-{
-    static const struct diag_rule rule = {
-        "connection-failed",
-        .rule =
-            "the client directory, SRV records and SSH host that lead to the cluster must work"};
-    const char *why = d->failure.text;
-    rule_report_skipped(&d->report, "the cluster", "%s", why);
-    /* The examination of this machine has reported a damaged client directory. */
-    if (d->source || d->report.n == 0)
-        rule_report_add(&d->report, &rule, "the connection settings", why,
-                        "correct the settings; `moat ctl --debug endpoint status` prints them");
-}
-
-/* Returns NULL if there is no cluster. */
-static const struct survey_result *examine_cluster(struct doctor *d)
-{
-    AUTO(arena_fini) struct arena arena = {0};
-    struct ca_dir ca = {.record.fd = -1};
-    d->context.machine = &d->machine;
-    d->context.ca = open_ca(d, &arena, &ca) ? &ca : NULL;
-    d->context.abandoned_size = d->context.ca ? find_abandoned_size(ca.dir, d->now_s) : 0;
-    d->survey = survey_new(&d->connection.loop, &d->options);
-    const struct survey_result *r = run_survey(d, d->survey);
-    login_guard_end(&d->guard, r);
-    const struct probe *plain = &r->servers[0].link->tries[PROBE_PLAIN];
-    const struct probe *tls = &r->servers[0].link->tries[PROBE_TLS];
-    if (connect_is_guess(&d->connection.choice) &&
-        (plain->state == PROBE_UNREACHABLE || tls->state == PROBE_UNREACHABLE)) {
-        report_no_cluster(d);
-        d->options.connect.endpoints_n = 0; /* the default is not worth reporting */
-        r = NULL;
-    } else {
-        cluster_examine(r, &d->context, &d->report);
-        d->unexamined = !r->reference;
-        d->leader_move = cluster_describe_move(r);
-    }
-    ca_close(&ca);
-    d->context.ca = NULL;
-    return r;
-}
-
-/* The reports in another user's process are not shown, because they end up in fixes. */
-static void examine_backups(struct doctor *d, const struct survey_result *r)
-{
-    const struct cluster_context *context = &d->context;
-    const struct survey_result *trusted = context->stranger ? NULL : r;
-    const struct bucket_reading *reading = NULL;
-    if (d->bucket)
-        reading = bucket_await(d->bucket, NULL, blocking_deadline(BUCKET_READ_MS));
-    backups_collect(trusted, reading, &d->backups);
-    backups_examine(&d->backups, trusted, context, &d->report);
-}
-
-/* --data-dir asks about the switch, so the exit status gives the answer. */
-static void report_refused_switch(struct doctor *d)
-{
-    static const struct diag_rule rule = {
-        "switch-refused", .rule = "moat replaces an etcd only if it accepts its data and settings"};
-    if (d->machine.switch_count == 0)
-        rule_report_add(&d->report, &rule, d->data_dir,
-                        "the directory is missing or unreadable, or has no etcd data",
-                        "pass the directory that contains member/snap/db, and use sudo");
-    else if (d->summary.obstacles > 0)
-        rule_report_add(&d->report, &rule, d->data_dir, "this member cannot be switched",
-                        "remove the obstacles that are listed under \"Switch from etcd\"");
-}
-
-static void examine(struct doctor *d)
-{
-    const struct survey_result *r = NULL;
-    if (d->bucket)
-        bucket_begin(d->bucket);
-    if (d->failure.rc != RC_OK)
-        report_unusable_settings(d);
-    else if (d->data_dir && connect_is_guess(&d->connection.choice))
-        d->options.connect.endpoints_n = 0; /* the default may be another cluster */
-    else
-        r = examine_cluster(d);
-    d->result = r;
-    examine_backups(d, r);
-    switch_summarize(r, &d->machine, &d->report, &d->summary);
-    if (d->data_dir)
-        report_refused_switch(d);
-}
-
-static void print_report(const struct cli *cli, const struct doctor *d)
+static void print_report(const struct cli *cli, const struct checkup *d)
 {
     const struct doctor_connection used = {.source = d->source ? d->source : "",
                                            .endpoints = d->options.connect.endpoints,
                                            .endpoints_n = d->options.connect.endpoints_n,
-                                           .unexamined = d->unexamined};
+                                           .unexamined = d->unexamined,
+                                           .verbose = flag_bool(&cli->flags, "verbose")};
     struct buf out = {0};
     if (strcmp(flag_string(&cli->flags, "write-out"), "json") == 0) {
         struct json_writer w = json_begin(&out, JSON_PROTO);
@@ -319,13 +97,13 @@ int moat_doctor(struct cli *cli)
 {
     const char *config = flag_given(&cli->flags, "config-file");
     const char *backup = flag_given(&cli->flags, "backup");
-    struct doctor d = {.data_dir = flag_given(&cli->flags, "data-dir"),
-                       .now_s = os_clock_wall_ms() / 1000};
+    struct checkup d = {.data_dir = flag_given(&cli->flags, "data-dir"),
+                        .now_s = os_clock_wall_ms() / 1000};
     int status = 2;
     if (!cmd_wants_json(cli, &(bool){0}))
         return 2;
     if (has_empty_endpoint(&cli->flags))
-        return cli_usage_error(cli, "--endpoints has an empty entry: use URL[,URL...]");
+        return cli_usage_error(cli, EMPTY_ENDPOINT);
     if (d.data_dir ? config != NULL : flag_changed(&cli->flags, "wal-dir"))
         return cli_usage_error(cli, "use either --config-file, or --data-dir [--wal-dir]");
     d.bucket = backup ? bucket_new(backup, false) : bucket_new_default();
@@ -340,19 +118,17 @@ int moat_doctor(struct cli *cli)
                                               .envp = environ,
                                               .now_s = d.now_s},
                     &d.machine, &d.report);
-    if (prepare_connection(&d, cli)) {
-        examine(&d);
+    bool valid = checkup_prepare(&d, &cli->flags, config != NULL);
+    cli_print(&d.connection.choice.warnings, stderr);
+    if (valid) {
+        checkup_connect(&d);
+        checkup_examine(&d);
         print_report(cli, &d);
         status = d.report.n > 0;
+    } else {
+        cli_fail(status, "%s", d.failure.text);
     }
-    bucket_free(d.bucket);
-    switch_summary_fini(&d.summary);
-    free(d.leader_move);
-    survey_free(d.survey);
-    connect_close(&d.connection);
-    login_guard_fini(&d.guard);
-    machine_fini(&d.machine);
-    rule_report_fini(&d.report);
+    checkup_fini(&d);
     return status;
 }
 
@@ -369,4 +145,20 @@ int moat_doctor_etcd(struct cli *cli)
     return cli_fail(
         1, "%s\nIf you are not switching from etcd, afterwards run: systemctl enable --now moat",
         err.text);
+}
+
+int moat_status(struct cli *cli)
+{
+    struct buf out = {0};
+    if (cli->args.n > 0)
+        return cli_usage_error(cli, "unexpected argument \"%s\"", cli->args.v[0]);
+    if (has_empty_endpoint(&cli->flags))
+        return cli_usage_error(cli, EMPTY_ENDPOINT);
+    int status = brief_run(&cli->flags, &out);
+    if (status == BRIEF_INVALID)
+        cli_fail(status, "%.*s", (int)out.n, out.p);
+    else
+        cli_print(&out, stdout);
+    buf_fini(&out);
+    return status;
 }

@@ -1,5 +1,7 @@
 #include "doctor/cluster/options.h"
 
+#include "doctor/cluster/inner.h"
+
 struct cluster_context cluster_context_of(struct connect_choice *c)
 {
     struct cluster_context context = {.ctl_flags = connect_repeat_flags(c),
@@ -50,4 +52,15 @@ void survey_add_local_server(const struct connect_choice *c, const struct machin
     }
     if (server && server->running && endpoints == CONNECT_DIRECTORY)
         options->local_learner = find_learner(&c->directory.profile, server);
+}
+
+const struct survey_member *cluster_member_of(const struct survey_result *r,
+                                              const struct machine *machine,
+                                              const struct machine_server *server)
+{
+    const struct exam e = {.r = r, .context = &(struct cluster_context){.machine = machine}};
+    for (size_t i = 0; i < r->members_n; i++)
+        if (exam_local_server(&e, &r->members[i]) == server)
+            return &r->members[i];
+    return NULL;
 }

@@ -13,4 +13,9 @@ struct cluster_context cluster_context_of(struct connect_choice *c);
 void survey_add_local_server(const struct connect_choice *c, const struct machine_server *server,
                              struct survey_options *options, struct cluster_context *context);
 
+/* Return the member that one of this machine's servers is, or NULL. */
+const struct survey_member *cluster_member_of(const struct survey_result *r,
+                                              const struct machine *machine,
+                                              const struct machine_server *server);
+
 #endif

@@ -82,8 +82,11 @@ static void add_moat(struct scan *s)
     bool enrolled = access(PLACES_SYSTEM_PKI, F_OK) == 0;
     if (access(PLACES_SYSTEM_CONFIG, F_OK) != 0 && errno == ENOENT)
         return;
-    /* A machine that runs only a hub or tunnels has the disabled server's sample, too. */
+    /* A machine that runs only clients, a hub or tunnels has the disabled server's sample, too. */
     bool may_be_unused = !enrolled && !s->opt->data_dir && units_are_managed();
+    AUTO(profile_fini) struct profile client = {0};
+    if (may_be_unused && profile_read(&client, NULL, NULL) == RC_OK)
+        return;
     for (size_t i = 0; may_be_unused && i < s->program_count; i++)
         if (s->programs[i].kind == PROGRAM_HUB || s->programs[i].kind == PROGRAM_TUNNEL)
             return;

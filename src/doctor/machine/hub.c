@@ -109,14 +109,15 @@ static void review(struct scan *s, struct hub_files *h)
     sshconf_findings_add(&h->q.survey.notes, s->report);
 }
 
-static void find_duplicates(struct scan *s, const struct hub_options *opt)
+/* Returns false if the hub does not answer. */
+static bool find_duplicates(struct scan *s, const struct hub_options *opt)
 {
     static const struct diag_rule rule = {
         "hub-key-duplicated", .rule = "each machine needs its own key", .warning = true};
     AUTO(arena_fini) struct arena arena = {0};
     AUTO(buf_fini) struct buf lines = {0};
     if (hub_admin_request(opt->control, "duplicates", NULL, &lines, &(struct err){0}) != RC_OK)
-        return;
+        return false;
     for (struct slice rest = buf_slice(&lines); rest.n > 0;) {
         char addresses[ERR_TEXT_MAX];
         const char *name = arena_string(&arena, slice_take_until(&rest, '\t'));
@@ -132,6 +133,7 @@ static void find_duplicates(struct scan *s, const struct hub_options *opt)
             s->report, &rule, opt->state_dir,
             arena_printf(&arena, "two machines use the key of %s, from %s", name, addresses), fix);
     }
+    return true;
 }
 
 void hub_examine(struct scan *s, const struct program *p)
@@ -139,13 +141,19 @@ void hub_examine(struct scan *s, const struct program *p)
     AUTO(hub_files_fini) struct hub_files h = {0};
     if (!find_files(p, &h)) {
         rule_report_skipped(s->report, "the hub", USE_SUDO);
+        scan_found(s, "Hub", "belongs to another user; run `sudo moat status`", false);
         return;
     }
     AUTO(hub_options_fini) struct hub_options usual = {0};
     hub_options_complete(&usual);
     s->has_default_hub |= os_disk_is_same_file(usual.state_dir, h.q.opt.state_dir);
     review(s, &h);
-    find_duplicates(s, &h.q.opt);
+    bool answers = find_duplicates(s, &h.q.opt);
+    scan_found(s, "Hub",
+               answers         ? "running"
+               : p->origin.pid ? "does not report its state"
+                               : "stopped",
+               answers);
     rule_report_checked(s->report, "the hub's configuration, policy and keys (%s)", h.config);
 }
 
@@ -167,6 +175,7 @@ void hub_examine_stopped(struct scan *s)
                                : "moat hub -f %s --state-dir %s --policy=%s -oPidFile=%s/pid",
                            opt.args.file, opt.state_dir, opt.policy, opt.state_dir);
     rule_report_add(s->report, &rule, opt.state_dir, "the hub has devices, but is stopped", fix);
+    scan_found(s, "Hub", "stopped", true);
     s->out->service_count++;
 }
 

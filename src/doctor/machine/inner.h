@@ -2,7 +2,7 @@
 #ifndef MOAT_DOCTOR_MACHINE_INNER_H
 #define MOAT_DOCTOR_MACHINE_INNER_H
 
-#include "doctor/machine/machine.h"
+#include "doctor/machine/observer.h"
 #include "etcd/review/edit.h"
 #include "etcd/review/review.h"
 
@@ -34,12 +34,20 @@ struct program {
 
 struct scan {
     const struct machine_options *opt;
+    const struct machine_observer *observer; /* may be NULL */
     struct rule_report *report;
     struct machine *out;
     struct program *programs;
     size_t program_count;
     bool has_default_hub; /* among the examined programs */
 };
+
+static inline void scan_found(const struct scan *s, const char *kind, const char *description,
+                              bool known)
+{
+    if (s->observer)
+        s->observer->found(s->observer->arg, kind, description, known);
+}
 
 /* ---- programs.c ---- */
 

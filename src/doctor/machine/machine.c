@@ -16,12 +16,25 @@ static bool is_unused(const struct program *p)
            (!p->origin.real_etcd || profile_read(&client, NULL, NULL) == RC_OK);
 }
 
+static void announce(const struct scan *s, const struct program *p)
+{
+    static const char *const steps[] = {[PROGRAM_SERVER] = "this machine's server and its sshd",
+                                        [PROGRAM_HUB] = "the hub",
+                                        [PROGRAM_TUNNEL] = "the tunnel",
+                                        [PROGRAM_ATTENDANT] = NULL};
+    if (s->observer && steps[p->kind])
+        s->observer->begins(s->observer->arg, steps[p->kind]);
+    if (p->kind == PROGRAM_V2_PROXY || p->kind == PROGRAM_GRPC_PROXY || p->kind == PROGRAM_GATEWAY)
+        scan_found(s, "Proxy", p->origin.pid ? "running" : "stopped", true);
+}
+
 static void examine_program(struct scan *s, const struct program *p)
 {
     if (is_unused(p)) {
         rule_report_skipped(s->report, p->origin.unit, "the service is disabled and stopped");
         return;
     }
+    announce(s, p);
     s->out->service_count += p->kind != PROGRAM_SERVER && p->kind != PROGRAM_ATTENDANT;
     if (p->kind == PROGRAM_SERVER || p->kind == PROGRAM_V2_PROXY) {
         server_examine(s, p);
@@ -83,7 +96,13 @@ static void examine_usual_data_dirs(struct scan *s)
 void machine_examine(const struct machine_options *opt, struct machine *out,
                      struct rule_report *report)
 {
-    struct scan s = {.opt = opt, .report = report, .out = out};
+    machine_observe(opt, NULL, out, report);
+}
+
+void machine_observe(const struct machine_options *opt, const struct machine_observer *observer,
+                     struct machine *out, struct rule_report *report)
+{
+    struct scan s = {.opt = opt, .observer = observer, .report = report, .out = out};
     *out = (struct machine){0};
     programs_add_running(&s);
     units_add_enabled(&s);

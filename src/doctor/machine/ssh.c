@@ -280,6 +280,22 @@ static void examine_config(struct scan *s, const struct program *p, const char *
     rule_report_checked(s->report, "the tunnel configuration %s", path);
 }
 
+/* Pass on the first host's line, as in "web (moat-tunnel@hub port 2200): up for 0:00:05". If that
+ * line is among the problems, the tunnel is not asked again, because it waits for a silent host. */
+static void describe_tunnel(const struct scan *s, const char *control, struct slice problems)
+{
+    AUTO(buf_fini) struct buf report = {0};
+    struct slice lines = problems;
+    if ((lines.n == 0 || slice_has_prefix(lines, SLICE_LIT("  forward "))) &&
+        tunnel_status(control, false, false, &report, &(bool){0}, &(struct err){0}) == RC_OK) {
+        lines = buf_slice(&report);
+        (void)slice_take_until(&lines, '\n');
+    }
+    struct slice line = slice_take_until(&lines, '\n');
+    AUTO(mem_free_at) char *host = text_shown(text_trim_space(slice_take_until(&line, ',')));
+    scan_found(s, "Tunnel", host, *host != '\0');
+}
+
 static void ask_tunnel(struct scan *s, const struct origin *o)
 {
     static const struct diag_rule unhealthy = {
@@ -290,9 +306,13 @@ static void ask_tunnel(struct scan *s, const struct origin *o)
     char *control = named ? origin_path(o, named) : tunnel_status_socket(o->pid, o->uid, runtime);
     AUTO(buf_fini) struct buf lines = {0};
     AUTO(buf_fini) struct buf cause = {0};
-    if (!control) /* a tunnel that only runs a command has no status */
+    if (!control) { /* a tunnel that only runs a command has no status */
+        scan_found(s, "Tunnel", "running, without a status socket", true);
         return;
+    }
     tunnel_status_problems(control, &lines);
+    if (s->observer)
+        describe_tunnel(s, control, buf_slice(&lines));
     for (struct slice rest = buf_slice(&lines); rest.n > 0;) {
         char line[2 * ERR_TEXT_MAX];
         text_show(slice_take_until(&rest, '\n'), line, sizeof(line));
@@ -314,8 +334,14 @@ void ssh_examine_tunnel(struct scan *s, const struct program *p)
     if (key && *key && !strchr(key, '%'))
         examine_named_key(s, p, key);
     examine_known_hosts(s, p, NULL, NULL);
-    if (p->origin.pid && geteuid() != 0 && geteuid() != p->origin.uid)
+    if (p->origin.pid && geteuid() != 0 && geteuid() != p->origin.uid) {
         rule_report_skipped(s->report, "the status of another user's tunnel", USE_SUDO);
-    else if (p->origin.pid)
+        scan_found(s, "Tunnel", "belongs to another user; run `sudo moat status`", false);
+    } else if (p->origin.pid) {
         ask_tunnel(s, &p->origin);
+    } else {
+        AUTO(mem_free_at)
+        char *text = mem_printf("%s is stopped", p->origin.unit ? p->origin.unit : "the tunnel");
+        scan_found(s, "Tunnel", text, true);
+    }
 }

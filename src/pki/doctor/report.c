@@ -89,8 +89,8 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
     if (r->n == 0)
         buf_append_str(
             out, c->unexamined ? "The cluster could not be examined; see \"Not checked\" below.\n\n"
-                               : "No problems found.\n\n");
-    if (c->endpoints_n > 0) {
+                               : "No problems found.\n");
+    if (c->endpoints_n > 0 && (c->verbose || r->n > 0 || c->unexamined)) {
         AUTO(buf_fini) struct buf line = {0};
         for (size_t i = 0; i < c->endpoints_n; i++) {
             buf_append_str(&line, i > 0 ? "," : "Endpoints: ");
@@ -101,7 +101,7 @@ void doctor_print_summary(const struct rule_report *r, const struct doctor_conne
         buf_append_u8(out, '\n');
     }
     buf_append_slice(out, facts);
-    if (r->n == 0)
+    if (c->verbose)
         print_scope(r, true, out);
     print_scope(r, false, out);
     if (r->n > 0)

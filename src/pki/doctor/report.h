@@ -21,9 +21,10 @@ struct doctor_connection {
     const struct slice *endpoints;
     size_t endpoints_n;
     bool unexamined; /* there is a cluster, but it did not let this client see its members */
+    bool verbose;    /* print the endpoints and what was checked, also if all is well */
 };
 
-/* Append the findings, errors first, then what was and was not checked, and a verdict. `facts` is
+/* Append the findings, errors first, then what was not checked, and a verdict. `facts` is
  * printed as it is, before the lists. */
 void doctor_print_summary(const struct rule_report *r, const struct doctor_connection *c,
                           struct slice facts, struct buf *out);

@@ -217,7 +217,8 @@ void connect_renew(struct connect_choice *c, struct blocking_loop *loop, struct 
     AUTO(profile_fini) struct profile now = {0};
     if (!connect_uses_route(c))
         return;
-    renew_quietly(old, loop, FOLLOW_RENEW_MS);
+    bool hurries = s->timeout_ms > 0 && s->timeout_ms < FOLLOW_RENEW_MS;
+    renew_quietly(old, loop, hurries ? s->timeout_ms : FOLLOW_RENEW_MS);
     if (!connect_has_dial_order(s) || profile_read(&now, old->dir, NULL) != RC_OK)
         return;
     struct slice *urls = arena_alloc(&c->arena, now.settings.endpoints_n * sizeof(*urls));

@@ -12,7 +12,7 @@ CHECKOUT = os.path.normpath(os.path.join(HERE, "../../.."))
 COMMAND_PAGES = [
     "access", "audit", "backup", "cfssl", "ctl", "ctl-v2", "doctor", "etcd-ca", "etcdutl", "gateway",
     "grpc-proxy", "import", "init", "invite", "join", "leave", "pki", "probe", "proxy", "recover", "relay",
-    "share", "tunnel", "verify",
+    "share", "status", "tunnel", "verify",
 ]
 MAN_PAGES = {
     *(f"share/man/man1/moat-{command}.1" for command in COMMAND_PAGES),
@@ -135,7 +135,7 @@ def command_groups(text, heading, command):
 @test("moat help and moat(1) group the commands alike: everyday commands first, compatibility commands last")
 def help_groups(_scratch):
     groups = command_groups(run([MOAT, "help"])[1].decode(), r"^(\S.*):$", "^  ([a-z][a-z-]*)  ")
-    same(groups[0], ("Everyday commands", ["ctl", "doctor", "help", "server", "version"]))
+    same(groups[0], ("Everyday commands", ["ctl", "doctor", "help", "server", "status", "version"]))
     same(groups[-1][1], ["cfssl", "cfssljson", "etcd-ca", "etcdutl", "gateway", "grpc-proxy", "proxy"])
     overview = Path(CHECKOUT, "man/moat.1.md").read_text("utf-8").partition("# ENVIRONMENT")[0]
     same(command_groups(overview, "^### (.*)$", "(?:^- |(?<=^- `cfssl)`, )`([a-z-]+)"), groups)

@@ -114,7 +114,7 @@ def switched_on(cluster: Local, conf: str) -> None:
                        ("pki rotate-ca --recovery-key key", "recovery key"),
                        ("pki recover --new-ca --yes --dir second", "recovery key")):
         has(cluster.fails(f"moat {line}", OPENSSL_CONF=conf), part, LACKS)
-    has(cluster.lab.run("moat doctor", "ann", OPENSSL_CONF=conf)[1], "Endpoints: ")
+    has(cluster.lab.run("moat doctor -v", "ann", OPENSSL_CONF=conf)[1], "Endpoints: ")
 
 
 @test("without Ed25519, as on RHEL 9 in FIPS mode, tokens are refused, and the advice names ECDSA")

@@ -1,6 +1,7 @@
 pages = [man_dir / 'moat.1.md', man_dir / 'moat-hub.8.md']
 foreach command : ['access', 'audit', 'backup', 'ctl', 'doctor', 'gateway', 'grpc-proxy', 'import', 'init',
-                   'invite', 'join', 'leave', 'pki', 'probe', 'recover', 'relay', 'share', 'tunnel', 'verify']
+                   'invite', 'join', 'leave', 'pki', 'probe', 'recover', 'relay', 'share', 'status',
+                   'tunnel', 'verify']
   pages += man_dir / 'moat-@0@.1.md'.format(command)
 endforeach
 
