@@ -1,6 +1,7 @@
 #include "core/cli/progress.h"
 
 #include "core/base/text.h"
+#include "core/cli/environment.h"
 #include "core/text/progress_text.h"
 
 #include <stdio.h>
@@ -9,6 +10,8 @@
 #include <unistd.h>
 
 #define ERASE_LINE "\r\033[K"
+#define GREEN      "\033[32m"
+#define PLAIN      "\033[0m"
 
 /* The process has one terminal, and code that knows nothing of the operation prints to it too. */
 static bool is_drawn;
@@ -73,8 +76,12 @@ void progress_show(struct progress *p, struct slice line)
     if (p->terminal)
         cut_to_terminal(&shown);
     is_drawn = p->terminal;
-    fprintf(stderr, p->terminal ? ERASE_LINE "%.*s" : "%.*s\n", (int)shown.n,
-            (const char *)shown.p);
+    const char *no_color = environment_get("NO_COLOR"); /* see no-color.org */
+    fprintf(stderr,
+            !p->terminal            ? "%.*s\n"
+            : no_color && *no_color ? ERASE_LINE "%.*s"
+                                    : ERASE_LINE GREEN "%.*s" PLAIN,
+            (int)shown.n, (const char *)shown.p);
 }
 
 void progress_clear(void)

@@ -114,6 +114,7 @@ static void print_user(const struct brief *b, struct arena *a, struct buf *out)
 static void print_cluster(const struct survey_result *r, struct arena *a, struct buf *out)
 {
     AUTO(buf_fini) struct buf silent = {0};
+    AUTO(buf_fini) struct buf joining = {0};
     const char *leader = r->has_leader ? "leader unknown" : "no leader";
     size_t answering = 0;
     size_t learners = 0;
@@ -127,15 +128,18 @@ static void print_cluster(const struct survey_result *r, struct arena *a, struct
         if (r->has_leader &&
             (m->listed->id == r->leader || (!r->leader && m->answered && m->server->is_leader)))
             leader = arena_printf(a, "leader %s", name_of(a, m->listed));
-        if (!m->answered)
+        if (survey_is_catching_up(m))
+            buf_printf(&joining, "; %s is %s", name_of(a, m->listed), m->cause);
+        else if (!m->answered)
             buf_printf(&silent, "%s%s", silent.n > 0 ? ", " : "; no answer from ",
                        name_of(a, m->listed));
     }
     add_line(out, "Cluster",
-             arena_printf(a, "%zu of %zu member%s up%s, %s%s", answering, r->members_n,
+             arena_printf(a, "%zu of %zu member%s up%s, %s%s%s", answering, r->members_n,
                           plural(r->members_n),
                           learners ? arena_printf(a, " (%zu not voting)", learners) : "", leader,
-                          arena_string(a, buf_slice(&silent))));
+                          arena_string(a, buf_slice(&silent)),
+                          arena_string(a, buf_slice(&joining))));
 }
 
 /* ---- The verdict ---- */

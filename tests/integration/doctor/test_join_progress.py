@@ -38,6 +38,8 @@ def receiving(scratch):
     shown = top(cluster)
     check(re.search(f"{member.name} +joining ", shown) and not re.search(FAULTS, shown), shown)
     same(sorted(row["role"] for row in json.loads(top(cluster, "-w", "json"))), ["leader", "no answer"])
+    brief = run([MOAT, "status", "--endpoints", cluster.first.url, "--command-timeout", "30s"])[1].decode()
+    check(re.search(f"{member.name} is {RECEIVING}", brief) and not re.search(FAULTS, brief), brief)
     for endpoints in ([cluster.first], [cluster.first, member]):
         page = Web(scratch, "--endpoints", ",".join(m.url for m in endpoints)).shows(
             "members", f"{member.name} .*Joining {RECEIVING}")

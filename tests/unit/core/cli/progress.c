@@ -83,6 +83,10 @@ static void draw_and_fail(void)
 static void test_the_line_is_erased_before_other_output(void **state)
 {
     (void)state;
+    unsetenv("NO_COLOR");
+    assert_string_equal(capture(true, draw_and_fail),
+                        ERASE "\033[32mApplying: 7 revisions\033[0m" ERASE "Error: no\r\n");
+    setenv("NO_COLOR", "1", 1);
     assert_string_equal(capture(true, draw_and_fail),
                         ERASE "Applying: 7 revisions" ERASE "Error: no\r\n");
 }
@@ -96,6 +100,7 @@ static void draw_long_line(void)
 static void test_the_line_is_escaped_and_does_not_wrap(void **state)
 {
     (void)state;
+    setenv("NO_COLOR", "1", 1);
     const char *text = capture(true, draw_long_line);
     assert_null(strstr(text, "\033[2J"));
     assert_int_equal(strlen(text), 39 + 2 * strlen(ERASE));

@@ -4,6 +4,7 @@
 #include "core/cli/progress.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include <setjmp.h>
@@ -19,6 +20,7 @@ static void test_a_message_erases_the_progress_line(void **state)
     int out = dup(STDOUT_FILENO);
     int errors = dup(STDERR_FILENO);
     assert_int_equal(pipe(ends), 0);
+    setenv("NO_COLOR", "1", 1);
     fflush(stdout);
     dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
