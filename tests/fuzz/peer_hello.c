@@ -20,7 +20,7 @@ static void try_hello(struct slice in)
     peer_hello_encode(&h, &bytes);
     must(peer_hello_decode(slice_skip(buf_slice(&bytes), FRAME_HEAD_BYTES), &again) == RC_OK);
     must(again.from == h.from && again.to == h.to && again.cluster == h.cluster);
-    must(slice_eq(again.urls, h.urls));
+    must(slice_eq(again.urls, h.urls) && slice_eq(again.name, h.name));
     must(again.instance == h.instance && again.starting == h.starting);
     must(peer_version(&h) == peer_version(&again));
     buf_fini(&bytes);

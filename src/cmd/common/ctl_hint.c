@@ -27,14 +27,15 @@ static bool begins_own_command(const struct program *moat, const char *word)
     return false;
 }
 
-/* Standard error is often logged, so the hint must not repeat a password or a token. */
+/* Standard error is often logged, so the hint must not repeat a password, a token or a value. */
 static bool may_have_secret(const struct command *c, int argc, char *const *argv)
 {
     for (int i = 0; i < argc; i++)
-        if (*argv[i] == '-' &&
-            (strstr(argv[i], "user") || strstr(argv[i], "password") || strstr(argv[i], "token")))
+        if (strchr(argv[i], '@') ||
+            (*argv[i] == '-' &&
+             (strstr(argv[i], "user") || strstr(argv[i], "password") || strstr(argv[i], "token"))))
             return true;
-    return strcmp(c->path, "user add") == 0;
+    return strcmp(c->path, "put") == 0 || slice_has_prefix(slice_str(c->path), SLICE_LIT("user "));
 }
 
 static void append_words(int argc, char *const *argv, struct buf *out)

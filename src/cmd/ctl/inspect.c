@@ -132,8 +132,7 @@ static void du_history(struct text_table *b, int64_t bytes, int64_t revisions)
     buf_append_str(table_cell(b), "(history: compaction frees it)");
 }
 
-/* Return true if usage_expand has split this prefix, so that its row has only the remaining keys.
- */
+/* The row of a prefix that usage_expand has split has only the remaining keys. */
 static bool is_split(const struct du *du, struct slice prefix)
 {
     for (size_t i = 0; i < du->all_groups_n; i++)

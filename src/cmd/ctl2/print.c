@@ -61,7 +61,11 @@ static void explain(const struct ctl2 *c)
                          "moat: `%s` ran as a v2 command, but this machine is enrolled for the v3 "
                          "API only.",
                          c->line.command->is.path);
-        ctl2_suggest_v3(c);
+        if (flag_changed(c->flags, "endpoint"))
+            ctl2_print_error(0,
+                             "The flag --endpoint selects the v2 API. Did you mean --endpoints?");
+        else
+            ctl2_suggest_v3(c);
     } else if (!f->unsure) {
         explain_response(c);
     }

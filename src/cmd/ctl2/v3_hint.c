@@ -18,7 +18,7 @@ static const struct {
     {"mk", "txn --interactive"},
     {"rm", "del", true},
     {"role remove", "role delete", true},
-    {"set", "put", true},
+    {"set", "put KEY VALUE"}, /* the value may be a secret, and standard error is often logged */
     {"update", "txn --interactive"},
     {"user remove", "user delete", true},
     {"watch", "watch", true},

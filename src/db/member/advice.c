@@ -72,7 +72,7 @@ static const char *cause_of(enum divergence divergence, bool restored)
 void advise_divergence(struct err *out, const struct member_options *opt, uint64_t self,
                        uint64_t peer, enum divergence divergence, bool restored)
 {
-    /* `moat doctor` searches the message for "Stop the members", so do not change these words. */
+    /* `moat doctor` searches the message for the first words of `choose` and `chart`. */
     static const char choose[] =
         "Stop the members whose data you do not want. If the rest are a quorum, wait until they "
         "are healthy, then run `moat ctl member remove` and `member add` for each stopped one and "

@@ -111,35 +111,36 @@ static void print_user(const struct brief *b, struct arena *a, struct buf *out)
 
 /* ---- The cluster ---- */
 
-static void print_cluster(const struct survey_result *r, struct arena *a, struct buf *out)
+static void print_cluster(const struct checkup *d, struct arena *a, struct buf *out)
 {
+    const struct survey_result *r = d->result;
     AUTO(buf_fini) struct buf silent = {0};
-    AUTO(buf_fini) struct buf joining = {0};
+    AUTO(buf_fini) struct buf notes = {0};
     const char *leader = r->has_leader ? "leader unknown" : "no leader";
     size_t answering = 0;
-    size_t learners = 0;
     if (!r->reference) {
         add_line(out, "Cluster", "no server has reported the members");
         return;
     }
+    if (d->summary.verdict >= SWITCH_IS_REVERSIBLE)
+        buf_append_str(&notes, "; the switch from etcd is in progress");
     for (const struct survey_member *m = r->members; m < r->members + r->members_n; m++) {
+        const char *name = name_of(a, m->listed);
         answering += m->answered;
-        learners += m->listed->is_learner;
         if (r->has_leader &&
             (m->listed->id == r->leader || (!r->leader && m->answered && m->server->is_leader)))
-            leader = arena_printf(a, "leader %s", name_of(a, m->listed));
-        if (survey_is_catching_up(m))
-            buf_printf(&joining, "; %s is %s", name_of(a, m->listed), m->cause);
+            leader = arena_printf(a, "leader %s", name);
+        if (!m->answered && survey_is_catching_up(m))
+            buf_printf(&notes, "; %s is %s", name, m->cause);
         else if (!m->answered)
-            buf_printf(&silent, "%s%s", silent.n > 0 ? ", " : "; no answer from ",
-                       name_of(a, m->listed));
+            buf_printf(&silent, "%s%s", silent.n > 0 ? ", " : "; no answer from ", name);
+        else if (m->listed->is_learner)
+            buf_printf(&notes, "; %s does not vote", name);
     }
     add_line(out, "Cluster",
-             arena_printf(a, "%zu of %zu member%s up%s, %s%s%s", answering, r->members_n,
-                          plural(r->members_n),
-                          learners ? arena_printf(a, " (%zu not voting)", learners) : "", leader,
-                          arena_string(a, buf_slice(&silent)),
-                          arena_string(a, buf_slice(&joining))));
+             arena_printf(a, "%zu of %zu member%s up, %s%s%s", answering, r->members_n,
+                          plural(r->members_n), leader, arena_string(a, buf_slice(&silent)),
+                          arena_string(a, buf_slice(&notes))));
 }
 
 /* ---- The verdict ---- */
@@ -157,9 +158,11 @@ static const char *find_doubt(const struct brief *b, struct arena *a)
         return "the cluster could not be examined";
     if (b->has_unknown_service)
         return "a hub or tunnel on this machine could not be examined";
+    if (b->has_proxy && !r)
+        return "the cluster behind this machine's proxy was not examined; pass --endpoints";
     for (size_t i = 0; r && i < r->members_n; i++) {
         const struct survey_member *m = &r->members[i];
-        if (!m->answered && !m->listed->is_learner)
+        if (!m->answered && !m->listed->is_learner && !survey_is_catching_up(m))
             return arena_printf(a, "the member %s could not be examined", name_of(a, m->listed));
         if (m->answered && m->server->status_denied)
             return "this user may not see the members' alarms";
@@ -197,9 +200,10 @@ static void print_unchecked(const struct rule_report *r, const char *said, struc
             first = &r->scope[i];
     if (first)
         add_line(out, "Not known",
-                 arena_printf(a, "%s%s: %s", first->what,
-                              n > 1 ? arena_printf(a, " (and %zu more)", n - 1) : "",
-                              first->why_not));
+                 arena_printf(a, "%s (%s)%s", first->what, first->why_not,
+                              n > 1
+                                  ? arena_printf(a, ", and %zu other check%s", n - 1, plural(n - 1))
+                                  : ""));
 }
 
 void brief_add_service(void *brief, const char *kind, const char *description, bool known)
@@ -207,6 +211,7 @@ void brief_add_service(void *brief, const char *kind, const char *description, b
     struct brief *b = brief;
     add_line(&b->services, kind, description);
     b->has_unknown_service |= !known;
+    b->has_proxy |= strcmp(kind, "Proxy") == 0;
 }
 
 bool brief_print(const struct brief *b, struct buf *out)
@@ -235,7 +240,7 @@ bool brief_print(const struct brief *b, struct buf *out)
     print_roles(b, &a, out);
     print_user(b, &a, out);
     if (d->result)
-        print_cluster(d->result, &a, out);
+        print_cluster(d, &a, out);
     if (worst)
         add_line(out, "Problem", arena_printf(&a, "%s: %s", worst->where, worst->cause));
     if (b->pending && errors > 0)

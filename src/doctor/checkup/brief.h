@@ -16,6 +16,7 @@ struct brief {
     uint64_t limit_ms;                   /* the time limit, which the text names with `pending` */
     struct buf services;                 /* the lines of brief_add_service */
     bool has_unknown_service;
+    bool has_proxy;
 };
 
 /* For machine_observer.found. */

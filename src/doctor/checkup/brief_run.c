@@ -114,8 +114,13 @@ static int supervise(struct run *r, const struct flag_values *flags, struct buf 
     AUTO(fd_close_at) int own = r->pipe = ends[child == 0];
     if (child == 0)
         run_child(r, flags);
-    if (receive(own, r->deadline_ns, &messages))
-        (void)waitpid(child, NULL, 0);
+    int status = 0;
+    if (receive(own, r->deadline_ns, &messages) && waitpid(child, &status, 0) == child &&
+        WIFSIGNALED(status)) {
+        buf_printf(out, "Unknown:   the examination ended with signal %d; run `moat doctor`\n",
+                   WTERMSIG(status));
+        return BRIEF_NOT_OK;
+    }
     for (struct slice rest = buf_slice(&messages); slice_has_byte(rest, 0);)
         last = slice_take_until(&rest, 0);
     if (last.n == 0)
@@ -152,7 +157,8 @@ int brief_run(const struct flag_values *flags, struct buf *out)
         buf_append_str(out, err.text);
         return BRIEF_INVALID;
     }
-    const uint64_t limit_ms = flag_duration_ms(&choice.values, "command-timeout");
+    /* ETCDCTL_COMMAND_TIMEOUT is often raised for snapshots, so only the flag counts. */
+    const uint64_t limit_ms = flag_duration_ms(flags, "command-timeout");
     r.brief =
         (struct brief){&r.checkup, &choice, "this machine", limit_ms ? limit_ms : BRIEF_LIMIT_MS};
     r.deadline_ns = blocking_deadline(r.brief.limit_ms);

@@ -29,6 +29,8 @@ static bool has_two_histories(const void *subject, struct rule_values *w)
     /* The member's message goes on to say what to do. */
     const char *cause = say_text(e, text);
     const char *advice = strstr(cause, " Stop the members");
+    if (!advice)
+        advice = strstr(cause, " Do not delete a volume"); /* under the Helm chart */
     WORD(w->got, "%.*s", (int)(advice ? (size_t)(advice - cause) - 1 : strlen(cause)), cause);
     w->fix = mem_strdup(advice ? advice + 1 : "see docs/howto/troubleshooting.md");
     return true;

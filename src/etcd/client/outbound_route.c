@@ -352,7 +352,7 @@ static void route_cancel(void *request)
 static const char *route_delay(const void *request)
 {
     (void)request;
-    return "no member has connected to this outbound member yet";
+    return "no member has a connection to this outbound member";
 }
 
 static void route_free(struct io_route *route)

@@ -67,11 +67,20 @@ static void advance(struct joiner *j, bool from_log, uint64_t received, uint64_t
     j->moved_ns = now_ns;
 }
 
+void joiners_note_attempt(struct peers *p, uint64_t id)
+{
+    struct joiner *j = slot_of(p, id);
+    if (j)
+        j->attempts++;
+}
+
 void joiners_note_snapshot(struct peers *p, uint64_t id, uint64_t received, uint64_t size)
 {
     struct joiner *j = slot_of(p, id);
-    if (!j)
+    /* Repeating what has failed twice is no progress. */
+    if (!j || (j->attempts > JOINERS_ATTEMPTS && received <= j->furthest))
         return;
+    j->furthest = size > 0 && received == size ? UINT64_MAX : max_u64(j->furthest, received);
     advance(j, false, received, env_now_ns(p->env));
     j->size = size;
 }

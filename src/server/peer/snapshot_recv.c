@@ -451,6 +451,7 @@ void snapshot_recv_begin(struct peers *p, uint64_t from, uint64_t index)
     f->path = mem_printf("%s-state", p->opt.spool);
     f->began_ns = env_now_ns(p->env);
     p->snapshot_recv = f;
+    joiners_note_attempt(p, p->opt.self);
     env_gauge(p->env, snapshot_applying, 1);
     ask_to_keep_logs(f);
     request_snapshot(f);

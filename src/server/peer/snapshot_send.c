@@ -225,6 +225,7 @@ static void begin(struct peers *p, uint64_t to)
         .peers = p, .to = to, .pace.fire = on_pace, .unused.fire = on_unused};
     s->number = rng_u64(p->env->rng) | 1;
     list_add_tail(&p->snapshot_sends, &s->link);
+    joiners_note_attempt(p, to);
     submit(s, open_image);
 }
 

@@ -235,7 +235,9 @@ static enum rc take_request(struct visit *v)
         message_same_key(&r, &i->request) && !message_same_request(&r, &i->request) &&
         message_is_bound(&r)) {
         const bool falls_back = outbound_is_url(slice_str(r.peer_url));
-        enum rc rc = take_back(t, i, falls_back ? "it now asks to be an outbound member" : NULL);
+        enum rc rc = take_back(
+            t, i,
+            falls_back ? "it cannot be reached, so it tries again as an outbound member" : NULL);
         if (rc != RC_OK)
             return rc;
     }

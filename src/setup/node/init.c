@@ -470,7 +470,7 @@ static void print_result(struct init *c)
     if (voters % 2 == 0)
         setup_say("%zu voters tolerate no more failures than %zu. To add one: moat invite --member",
                   voters, voters - 1);
-    setup_say("Next: moat ctl endpoint health --cluster");
+    setup_say("Next: moat status");
     setup_say("To enrol a client: moat invite --user NAME --write '/PREFIX/*'");
 }
 

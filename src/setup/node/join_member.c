@@ -450,7 +450,7 @@ static void print_result(struct member_join *c)
         setup_say("%s has already joined, and is serving %s.", p->name,
                   plan_url(c->s, p, p->client_port));
     else if (c->answer.state == ANSWER_VOTER)
-        setup_say("%s is a voter. Next: moat ctl endpoint health --cluster", p->name);
+        setup_say("%s is a voter. Next: moat status", p->name);
     else if (c->j->token.standby)
         setup_say("%s has caught up, and stays a standby (a learner).", p->name);
     else

@@ -120,8 +120,9 @@ void join_outbound_explain(struct node *n, const struct pb_member_list_response 
     if (n->lacks_sshd)
         setup_say("To let outbound members on this LAN connect, start sshd, and run: %s --ssh",
                   command);
-    setup_say("If a router can forward it to this machine, run: %s --address PUBLIC_ADDRESS "
-              "--behind-nat",
-              command);
+    setup_say(
+        "If a router can forward connections to this machine, run: %s --address PUBLIC_ADDRESS "
+        "--behind-nat",
+        command);
     explain_layout(s, members);
 }

@@ -77,7 +77,8 @@ void unused_server_retire(struct setup *s)
 {
     if (!runs_empty(s))
         return;
-    if (geteuid() == 0 && is_as_packaged() && has_no_client() && disable_if_unwritten(s))
+    bool may_change_services = geteuid() == 0 && !*s->options.dir;
+    if (may_change_services && is_as_packaged() && has_no_client() && disable_if_unwritten(s))
         setup_say("Stopped and disabled the empty database on localhost:2379, which the package "
                   "started. If you need it, run: systemctl enable --now moat");
     else

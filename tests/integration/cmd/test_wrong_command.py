@@ -76,7 +76,9 @@ def without_ctl(_scratch):
         same((status, out), (2, ""), name)
         has(said, f"\tmoat ctl {name}\n")
     for line, wanted in [
-        (["put", "a", "b c"], "\tmoat ctl put a 'b c'\n"),
+        (["get", "a", "b c"], "\tmoat ctl get a 'b c'\n"),
+        (["put", "a", "secret"], "\tmoat ctl put ...\n"),
+        (["get", "a", "--endpoints", "https://root:secret@x"], "\tmoat ctl get ...\n"),
         (["--endpoints", "x", "member", "list"], "\tmoat ctl --endpoints x member list\n"),
         (["compact", "5"], "\tmoat ctl compact 5\n"),
         (["get", "a", "--user=root:secret"], "\tmoat ctl get ...\n"),

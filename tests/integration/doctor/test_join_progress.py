@@ -90,6 +90,24 @@ def stalled(scratch):
     has(doctor(cluster.first), "Found 1 error", "began to join, but has stalled", "member remove")
 
 
+@test("a member that fails to install one snapshot after another stays stalled", tier="soak")
+def repeats(scratch):
+    cluster = Grown(scratch)
+    member = cluster.join(cluster.make(), FAIL="1")
+
+    def attempts():
+        return member.log().count("peer.state_asked")
+
+    def stalls_through(last):
+        has(top(cluster), "has stalled")
+        return attempts() > last
+
+    wait_for(lambda: attempts() > 3 and "has stalled" in top(cluster), 6 * WAIT_S, "the stall")
+    seen = attempts()
+    wait_for(lambda: stalls_through(seen), 6 * WAIT_S, "another attempt")
+    has(top(cluster), "has stalled")
+
+
 @both_routes("moat join shows the progress of the log on a slow link", tier="ci", nat="star")
 def joins(scratch):
     site = Site(scratch, "one", "two")

@@ -45,6 +45,14 @@ def single(scratch):
     says(lambda: lab.run(f"moat status {PATIENT}", "ann"), "solo (leader)", "1 of 1 member up")
     server.process.send_signal(signal.SIGSTOP)
     check(not brief(lab.run("moat status --command-timeout 1s", "ann")).startswith("OK"))
+    check(not brief(lab.run("ETCDCTL_COMMAND_TIMEOUT=1h moat status", "ann")).startswith("OK"))
+
+
+@test("a proxy is not all right while its cluster is unknown")
+def proxy(scratch):
+    lab = Lab(scratch, "ann")
+    lab.start("moat gateway start --endpoints 127.0.0.1:4001", "ann")
+    says(lambda: lab.run(f"moat status {PATIENT}", "ann"), "Unknown:", "behind this machine's proxy")
 
 
 @for_each_kind("members that hang or are down are named, and a lost quorum is the worst problem",

@@ -40,12 +40,13 @@ def first_steps(scratch):
         check(select.select([ours], [], [], WAIT_S)[0], shown)
         shown += os.read(ours, 1000).decode()
     check("recovery.key" in shown and "AGE-SECRET" not in shown, shown)
-    for v2, v3 in [("ls", "get --prefix --keys-only /"), ("set a 'b c'", "put a 'b c'"), ("rm a", "del a"),
+    for v2, v3 in [("ls", "get --prefix --keys-only /"), ("set a 'b c'", "put KEY VALUE"), ("rm a", "del a"),
                    ("cluster-health", "endpoint health --cluster"), ("mkdir d", "--help")]:
         said = lab.sh(f"! moat ctl {v2} 2>&1", "ann")
         has(said, "ran as a v2 command", f"\n  moat ctl {v3}\n")
         check("use https://" not in said, said)
         lab.sh("moat ctl " + v3, "ann")
+    has(lab.sh("! moat ctl --endpoint https://127.0.0.1:2379 get a 2>&1", "ann"), "Did you mean --endpoints?")
     os.close(ours)
     os.close(theirs)
 

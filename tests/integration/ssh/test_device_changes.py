@@ -143,7 +143,7 @@ def unused_server(scratch):
     site = Site(scratch, "device")
     site.lab.hub(port=2200)
     invite = "moat hub invite desk --share --address 10.0.0.100 -f /etc/ssh/sshd_config.2200 -w json"
-    join = "moat join --dir desk " + json.loads(site.lab.sh(invite))["token"]
+    join = "moat join " + json.loads(site.lab.sh(invite))["token"]
     advice, done = "systemctl disable --now moat", "Stopped and disabled the empty database"
     fresh = "systemctl stop moat && rm -rf /var/lib/moat/* && systemctl enable --now moat"
     kept = "systemctl is-active moat && systemctl is-enabled moat"
@@ -153,6 +153,8 @@ def unused_server(scratch):
     for write in ("put a 1", "user add --no-password bob"):
         check("empty database" not in site.sh("device", f"{fresh} && moat ctl {write} && {join} && {kept}"),
               write)
+    token = json.loads(site.lab.sh(invite.replace("desk", "other")))["token"]
+    has(site.sh("device", f"{fresh} && moat join --dir other {token} && {kept}"), advice)
     for use in ("exec 3<>/dev/tcp/127.0.0.1/2379", "moat ctl lease grant 600",
                 "moat ctl lease grant 600 && systemctl restart moat",
                 "echo 'log-level: warn' >>/etc/moat/moat.yaml"):

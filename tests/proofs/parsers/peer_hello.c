@@ -10,7 +10,8 @@ void prove_hello(void)
             "return slice_of(r->in.p, 1);");
     struct peer_hello hello;
     enum rc rc = peer_hello_decode(any_slice(), &hello);
-    CHECK(is_slice(hello.urls) && peer_version(&hello) <= PEER_VERSION_NEWEST);
+    CHECK(is_slice(hello.urls) && is_slice(hello.name) &&
+          peer_version(&hello) <= PEER_VERSION_NEWEST);
     REACH(rc == RC_OK && hello.starting && hello.urls.n == UINT16_MAX);
 }
 
