@@ -140,6 +140,8 @@ def during(scratch):
     cluster.swap(0)
     says(doctor, "m0  runs moat", "m1  still runs etcd", "going back to etcd is possible", "takeover waits")
     doctor.finds()
+    has(run([MOAT, "status", *cluster.ctl_flags(0), "--command-timeout=30s"])[1].decode(),
+        "the switch from etcd is in progress")
     cluster.swap(1)
     for each in (doctor, anonymous):
         has(each.finds("switch-last-etcd")["cause"], "m2")
