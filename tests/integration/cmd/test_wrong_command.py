@@ -74,7 +74,7 @@ def without_ctl(_scratch):
     for name in sorted(set(subcommands(["ctl"])) - set(subcommands([]))):
         status, out, said = call(name)
         same((status, out), (2, ""), name)
-        has(said, f"\tmoat ctl {name}\n")
+        has(said.replace(" ...", ""), f"\tmoat ctl {name}\n")
     for line, wanted in [
         (["get", "a", "b c"], "\tmoat ctl get a 'b c'\n"),
         (["put", "a", "secret"], "\tmoat ctl put ...\n"),
