@@ -69,7 +69,7 @@ def old_leader(scratch):
     first.stop()
     command = first.command
     first.command = lambda: [require(LAST_RELEASE), *command()[1:]]
-    cluster.start()
+    cluster.start().trims(first)
     member = cluster.join(cluster.make())
     member.logs("peer.state_asked")
     has(top(cluster), "not started")
