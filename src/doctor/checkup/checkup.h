@@ -9,11 +9,10 @@
 #include "doctor/cluster/login_guard.h"
 #include "doctor/cluster/switch_summary.h"
 
-#define CHECKUP_NO_CLUSTER                                                                         \
-    "no-cluster"                        /* the ID of the finding that there is nothing to examine  \
-                                         */
-#define CHECKUP_ANY_CLUSTER "a cluster" /* what is not checked on a machine that has only tunnels  \
-                                         */
+/* The ID of the finding that there is nothing to examine. */
+#define CHECKUP_NO_CLUSTER "no-cluster"
+/* What is not checked on a machine that has only tunnels. */
+#define CHECKUP_ANY_CLUSTER "a cluster"
 #define CHECKUP_REPEAT_MS                                                                          \
     450u /* a repeated survey begins at most this long after the first one                         \
           */
