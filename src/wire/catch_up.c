@@ -1,6 +1,7 @@
 #include "wire/catch_up.h"
 
 #include "core/base/metric.h"
+#include "core/text/gotext.h"
 #include "core/text/progress_text.h"
 
 #include <inttypes.h>
@@ -22,6 +23,8 @@ static const struct {
      "Estimated time until a joining member has received them; 0 if unknown."},
     {"moat_catch_up_stalled_seconds", offsetof(struct catch_up, stalled_s),
      "Time since a joining member last made progress; 0 unless it has stalled."},
+    {"moat_catch_up_bytes", offsetof(struct catch_up, bytes),
+     "Bytes that have been transferred to a joining member."},
 };
 
 void catch_up_write_metrics(const struct catch_up *v, size_t n, struct buf *out)
@@ -101,6 +104,10 @@ void catch_up_describe(const struct catch_up *c, struct buf *out)
                    : c->from_log ? "applying"
                                  : "installing",
                    c->from_log ? "log" : "snapshot");
+    }
+    if (c->from_log) {
+        go_size(c->bytes, out);
+        buf_append_str(out, ", ");
     }
     /* left_s is already rounded up, and progress_text would round it up again. */
     progress_text(c->from_log ? "entries" : NULL, c->received, c->size,

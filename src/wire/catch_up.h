@@ -15,6 +15,7 @@ struct catch_up {
     uint64_t size;      /* 0 while the sender prepares the snapshot */
     uint64_t left_s;    /* an estimate; 0 if there is none */
     uint64_t stalled_s; /* time since the last progress; 0 unless that time is too long */
+    uint64_t bytes;     /* transferred so far, also if the amounts count entries */
 };
 
 /* Append the metrics of n members. Appends nothing if n is 0. */

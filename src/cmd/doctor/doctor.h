@@ -1,5 +1,4 @@
-/* doctor - the help text and the flags of `moat doctor` and `moat status`, for the command table.
- */
+/* doctor - the help texts and flags of `moat doctor` and `moat status`, for the command table. */
 #ifndef MOAT_CMD_DOCTOR_DOCTOR_H
 #define MOAT_CMD_DOCTOR_DOCTOR_H
 

@@ -10,9 +10,8 @@
 #include "core/base/buf.h"
 #include "core/cli/flags.h"
 
-#define BRIEF_LIMIT_MS                                                                             \
-    2800u /* unless --command-timeout is set; a password prompt does not count                     \
-           */
+/* The time limit without --command-timeout. A password prompt does not count. */
+#define BRIEF_LIMIT_MS 2800u
 
 enum { BRIEF_OK, BRIEF_NOT_OK, BRIEF_INVALID }; /* the exit statuses */
 

@@ -13,9 +13,8 @@
 #define CHECKUP_NO_CLUSTER "no-cluster"
 /* What is not checked on a machine that has only tunnels. */
 #define CHECKUP_ANY_CLUSTER "a cluster"
-#define CHECKUP_REPEAT_MS                                                                          \
-    450u /* a repeated survey begins at most this long after the first one                         \
-          */
+/* A repeated survey begins at most this long after the first one. */
+#define CHECKUP_REPEAT_MS 450u
 
 struct checkup {
     /* The caller sets these fields, and zeroes the others. */

@@ -9,8 +9,7 @@ struct machine_observer {
     void *arg;
     /* The next step may block. `what` is a phrase such as "the tunnel". */
     void (*begins)(void *arg, const char *what);
-    /* There is a "Hub", "Tunnel" or "Proxy". `known` is false if its health could not be learned.
-     */
+    /* There is a "Hub", "Tunnel" or "Proxy". `known` is false if its health is unknown. */
     void (*found)(void *arg, const char *kind, const char *description, bool known);
 };
 

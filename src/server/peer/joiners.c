@@ -93,6 +93,11 @@ static void measure_log(struct peers *p, uint64_t id, uint64_t index, uint64_t c
     if (index > j->index)
         advance(j, true, index, env_now_ns(p->env));
     j->index = index;
+    uint64_t leader = consensus_leader(member_consensus(p->opt.member));
+    if (id != p->opt.self)
+        j->log_bytes = peer_stats_of(&p->peer_stats_table, id)->sent;
+    else if (leader)
+        j->log_bytes = peer_stats_of(&p->peer_stats_table, leader)->received;
     if (j->from_log)
         j->size = max_u64(committed, j->received);
 }
@@ -124,7 +129,8 @@ static struct catch_up describe(const struct peers *p, const struct joiner *j)
                              .received = j->received,
                              .size = j->size,
                              .left_s = left_s > 0 && left_s < UINT32_MAX ? (uint64_t)left_s + 1 : 0,
-                             .stalled_s = stalled_s(j, now_ns)};
+                             .stalled_s = stalled_s(j, now_ns),
+                             .bytes = j->from_log ? j->log_bytes : j->received};
 }
 
 void joiners_metrics(const struct peers *p, struct buf *out)

@@ -21,12 +21,13 @@ struct joiner {
     bool from_log;
     uint64_t received;
     uint64_t size;
-    uint64_t first;    /* `received` at began_ns */
-    uint64_t began_ns; /* 0 until the member has received something */
-    uint64_t moved_ns; /* time of the last progress */
-    uint64_t attempts; /* transfers of a snapshot that have begun */
-    uint64_t furthest; /* the most bytes of any transfer; UINT64_MAX after a whole snapshot */
-    uint64_t index;    /* the member's last log index at the last measurement */
+    uint64_t log_bytes; /* the traffic from the leader to the member */
+    uint64_t first;     /* `received` at began_ns */
+    uint64_t began_ns;  /* 0 until the member has received something */
+    uint64_t moved_ns;  /* time of the last progress */
+    uint64_t attempts;  /* transfers of a snapshot that have begun */
+    uint64_t furthest;  /* the most bytes of any transfer; UINT64_MAX after a whole snapshot */
+    uint64_t index;     /* the member's last log index at the last measurement */
 };
 
 struct joiners {

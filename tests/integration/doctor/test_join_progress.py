@@ -116,5 +116,6 @@ def joins(scratch):
     site.sh("one", "tc qdisc add dev eth root tbf rate 12mbit burst 32kb latency 100ms")
     token, = tokens_in(site.sh("one", "moat invite --no-wait --member"))
     said = site.sh("two", f"moat join {token} 2>&1")
-    check(re.search(r"(?m)^two is receiving the log: \d+ of \d+ entries", said) and "\r" not in said, said)
+    check(re.search(r"(?m)^two is receiving the log: [\d.]+ MB, \d+ of \d+ entries", said), said)
+    check("\r" not in said, said)
     has(said, "two is a voter")

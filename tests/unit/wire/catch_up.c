@@ -15,11 +15,11 @@ static const struct {
     {{0x12, SLICE_INIT(""), false, 0, 0, 0, 0}, "waiting for the snapshot"},
     {{0x123, SLICE_INIT("c"), false, 2000, 2000, 1, 0},
      "installing the snapshot: 2.0 kB of 2.0 kB"},
-    {{0xa, SLICE_INIT("d"), true, 10, 40, 600, 0},
-     "receiving the log: 10 of 40 entries (25%, about 10 min left)"},
-    {{0xb, SLICE_INIT("e"), true, 10, 40, 0, 0}, "receiving the log: 10 of 40 entries"},
-    {{UINT64_MAX, SLICE_INIT("f"), true, 10, 40, 5, 17},
-     "stalled for 17 s after receiving 10 of 40 entries"},
+    {{0xa, SLICE_INIT("d"), true, 10, 40, 600, 0, 3000},
+     "receiving the log: 3.0 kB, 10 of 40 entries (25%, about 10 min left)"},
+    {{0xb, SLICE_INIT("e"), true, 10, 40, 0, 0}, "receiving the log: 0 B, 10 of 40 entries"},
+    {{UINT64_MAX, SLICE_INIT("f"), true, 10, 40, 5, 17, 3000},
+     "stalled for 17 s after receiving 3.0 kB, 10 of 40 entries"},
 };
 
 static void write_page(struct buf *page)
