@@ -16,6 +16,8 @@ moat_switch = executable('moat-switch', files(
   'switch/run.c',
 ), dependencies: [sim, sim_etcd, folders['switch/engine']], override_options: sim_options)
 test('sim/switch-seeds', moat_switch, timeout: 300, suite: 'sim')
+# A member with a damaged database loses power while the takeover creates its WAL.
+test('sim/switch-empty-wal', moat_switch, args: ['--once', '--seed', '672', '--seeds', '1'], suite: 'sim')
 test('sim/switch-crashes', moat_switch, args: ['--crashes', '--once', '--seeds', '1'], timeout: 300,
   suite: 'unsanitized')
 moat_reconcile = executable('moat-reconcile', files(

@@ -44,7 +44,7 @@ enum life_switch {
     LIFE_SWITCH_CACHED,    /* etcd's files are authoritative, and the database is a cache */
     LIFE_SWITCH_REBUILT,   /* the same, but this process has already discarded a damaged cache */
     LIFE_SWITCH_LOCKED,    /* etcd is locked out, and the database is the only copy */
-    LIFE_SWITCH_TAKEN_OVER /* moat's WAL exists, and etcd's files await the clean-up */
+    LIFE_SWITCH_TAKEN_OVER /* moat's WAL continues etcd's, whose files await the clean-up */
 };
 
 struct life_facts {

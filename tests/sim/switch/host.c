@@ -114,6 +114,12 @@ bool host_has_wal(const struct host *h)
     return disk_list(sim_disk_env(h->disk), "/wal", note_segment, &found, NULL) == RC_OK && found;
 }
 
+bool host_has_taken_over(const struct host *h)
+{
+    struct env env = {.disk = sim_disk_env(h->disk)};
+    return host_has_wal(h) && !wal_is_at_beginning(&env, "/wal");
+}
+
 static void free_engine(struct host *h)
 {
     switch_free(h->engine);

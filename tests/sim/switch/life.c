@@ -51,7 +51,7 @@ static enum life_switch switch_progress(const struct host *h)
         return LIFE_SWITCH_NONE;
     if (!h->locked)
         return h->rebuilt ? LIFE_SWITCH_REBUILT : LIFE_SWITCH_CACHED;
-    return host_has_wal(h) ? LIFE_SWITCH_TAKEN_OVER : LIFE_SWITCH_LOCKED;
+    return host_has_taken_over(h) ? LIFE_SWITCH_TAKEN_OVER : LIFE_SWITCH_LOCKED;
 }
 
 /* Returns true when the step may continue. A removed member has nobody to hand over to. */

@@ -165,6 +165,7 @@ void host_import(struct host *h);
 /* Replace the database of a stopped host with a copy, with one more row unless `row` is NULL. */
 void host_replace_database(struct host *h, struct storage *source, const struct storage_op *row);
 bool host_has_wal(const struct host *h); /* moat's */
+bool host_has_taken_over(const struct host *h);
 enum rc host_end_switch(struct host *h, struct err *err);
 enum rc host_open(struct host *h, struct err *err);
 void host_close(struct host *h, bool power_loss);
