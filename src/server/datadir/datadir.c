@@ -4,6 +4,7 @@
 #include "core/base/mem.h"
 #include "core/os/disk.h"
 #include "core/text/shell_quote.h"
+#include "db/wal/wal.h"
 #include "server/datadir/volume.h"
 
 #include <errno.h>
@@ -94,6 +95,11 @@ static bool has_segment(struct disk *disk, const char *dir)
 bool datadir_has_log(const struct datadir *d, struct disk *disk)
 {
     return has_segment(disk, d->wal);
+}
+
+bool datadir_log_continues(const struct datadir *d, struct env *env)
+{
+    return datadir_has_log(d, env->disk) && !wal_is_at_beginning(env, d->wal);
 }
 
 enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *err)

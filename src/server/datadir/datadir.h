@@ -5,6 +5,7 @@
 
 #include "core/base/err.h"
 #include "core/env/disk.h"
+#include "core/env/env.h"
 #include "server/datadir/layout.h"
 
 struct datadir {
@@ -43,6 +44,8 @@ MUST_USE enum rc datadir_find_as(const char *data_dir, const char *wal_dir, bool
 void datadir_for_switch(const char *data_dir, const char *wal_dir, struct datadir *out);
 /* Return true if a WAL exists at the expected path. */
 bool datadir_has_log(const struct datadir *d, struct disk *disk);
+/* Return true if the WAL exists, and has moved beyond entry 1. */
+bool datadir_log_continues(const struct datadir *d, struct env *env);
 /* Check that it is safe to create a new database. Fails if the data directory has a WAL but
  * --wal-dir has none, or if a restore was not completed. */
 MUST_USE enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *err);

@@ -5,7 +5,6 @@
 #include "db/member/conflict.h"
 #include "db/member/delegate.h"
 #include "db/member/serving.h"
-#include "db/wal/wal.h"
 #include "etcd/conf/peers.h"
 #include "server/datadir/volume.h"
 #include "server/peer/probe.h"
@@ -138,9 +137,7 @@ enum life_switch switching_progress(const struct server *s)
         return w->rebuilt ? LIFE_SWITCH_REBUILT : LIFE_SWITCH_CACHED;
     /* A takeover creates the WAL, and then resets it to continue etcd's log. After a crash between
      * the two, a repair would take the empty WAL for the whole history. */
-    bool continues =
-        datadir_has_log(&s->dir, s->env->disk) && !wal_is_at_beginning(s->env, s->dir.wal);
-    return continues ? LIFE_SWITCH_TAKEN_OVER : LIFE_SWITCH_LOCKED;
+    return datadir_log_continues(&s->dir, s->env) ? LIFE_SWITCH_TAKEN_OVER : LIFE_SWITCH_LOCKED;
 }
 
 enum rc switching_reread(struct server *s, struct err *err)
