@@ -63,6 +63,7 @@ enum rc import_with_flags(int argc, char *const *argv, struct restore_options *o
         fwrite(warnings.p, 1, warnings.n, stderr);
     opt->warnings = NULL;
     opt->import.progress = NULL;
+    opt->import.arg = NULL;
     conf_fini(&conf);
     return rc;
 }
