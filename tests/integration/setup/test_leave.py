@@ -106,7 +106,7 @@ def removed(scratch):
     cluster.start("moat init --dir c --members 1 --client-port 5379 --peer-port 5380").logs(RUNNING)
 
 
-@test("init creates a private recovery key once, and shows it only on a terminal", tier="ci")
+@test("init creates a private recovery key once, and never prints it", tier="ci")
 def recovery_key(scratch):
     cluster = Local(scratch)
     line = "moat init --members 1 --dir a"
@@ -132,7 +132,7 @@ def recovery_key(scratch):
     cluster.sh("moat leave --dir a --yes --force && moat pki verify --dir a/ca && cp safe a/recovery.key")
     same(init.ends(), 0)
     init = cluster.start(f"script -qec '{line}' /dev/null").logs(RUNNING)
-    init.logs(cluster.sh("tail -1 a/recovery.key").strip())
+    check("a/recovery.key" in init.log() and "AGE-SECRET" not in init.log(), init.log())
     cluster.sh("cmp safe a/recovery.key.old && moat pki verify --dir a/ca.old")
 
     cluster.sh("moat leave --dir a --yes --force")
