@@ -150,16 +150,18 @@ doctor_blames()
     grep -A 4 -F "fails because of $1" "$work/report" >"$work/finding"
 }
 
+# run_fix [CONDITION] - run the finding's fix. If a condition is given, the fix must state it before the command.
 run_fix()
 {
-    on c sh -c "$(sed -n 's/^ *fix: *//p' "$work/finding" | head -n 1)"
+    fix=$(sed -n "s/^ *fix: *${1:+$1: }//p" "$work/finding" | head -n 1)
+    on c sh -c "${fix:?}"
 }
 
-# cure SETTING - doctor blames the setting on machine c, and its fix starts the server.
+# cure SETTING [CONDITION] - doctor blames the setting on machine c, and its fix starts the server.
 cure()
 {
     soon doctor_blames "$1"
-    run_fix
+    run_fix "${2:-}"
     on c systemctl is-active moat
 }
 
@@ -218,7 +220,7 @@ other_settings()
     break_server /etc/moat/moat.yaml 'listen-metrics-urls: http://127.0.0.1:81'
     cure CapabilityBoundingSet=
     break_server $units/moat.service.d/override.conf '[Service]\nReadWritePaths=/srv/sockets'
-    cure "ReadWritePaths=: /srv/sockets does not exist"
+    cure "ReadWritePaths=: /srv/sockets does not exist" "mount the volume of that directory; if it has none"
     break_server $units/moat.service.d/override.conf 'BindReadOnlyPaths=/srv/certificates:/mnt'
     soon doctor_blames "BindReadOnlyPaths=: /srv/certificates does not exist"
     on c mkdir /srv/certificates
