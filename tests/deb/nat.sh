@@ -211,8 +211,10 @@ create_cluster()
 
 enrol_app()
 {
-    on app systemctl disable --now moat
     enrol "$(readme_command "Open only port 22" 3)" "$(readme_command "Open only port 22" 4)" app
+    # moat join has retired the package's server.
+    says disabled on app systemctl is-enabled moat
+    not on app systemctl is-active moat
     on app moat ctl put /app/greeting hello
     says "permission denied" on app moat ctl put /other hello
     [ -z "$ssh_option" ] || on app sh -ec "$(block $page "Enrol a client" 3)"

@@ -123,7 +123,6 @@ readme_line()
 follow_readme()
 {
     defend_machines
-    on app systemctl disable --now moat
     enrol "$(readme_line 1)" "$(readme_line 2)" etcd-2 etcd-3
     enrol_client
 }
