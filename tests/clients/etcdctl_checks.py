@@ -12,6 +12,8 @@ from live import Live
 from setting import healthy
 
 ROOT = ["--user", "root:secret"]
+# The dial timeout, 2 s by default, also covers the login, for which the server runs bcrypt.
+PATIENT = ["--command-timeout", "20s", "--dial-timeout", "20s"]
 CHECKS = []
 
 
@@ -51,7 +53,7 @@ def use(client, etcdctl, etcdutl, restores_for, environment):
 
 
 def command(server, *arguments):
-    return [PROGRAM.etcdctl, "--endpoints", server.address, "--command-timeout", "20s", *arguments]
+    return [PROGRAM.etcdctl, "--endpoints", server.address, *PATIENT, *arguments]
 
 
 def environment():
@@ -545,11 +547,9 @@ def without_server(scratch):
     server = scratch.server()
     has(ctl(server, "version"), "etcdctl version: 3.", "API version: 3.")
     server.kill()
-    has(
-        refused(server, "get", "a", "--command-timeout", "300ms", "--dial-timeout", "300ms"),
-        "context",
-    )
-    has(refused(server, "endpoint", "health", "--command-timeout", "300ms"), "is unhealthy")
+    hasty = ["--command-timeout", "300ms", "--dial-timeout", "300ms"]
+    has(refused(server, "get", "a", *hasty), "context")
+    has(refused(server, "endpoint", "health", *hasty), "is unhealthy")
     has(refused(server, "nonsense"), "unknown command")
 
 
