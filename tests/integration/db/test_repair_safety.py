@@ -4,9 +4,9 @@ import os
 
 from cluster import LEAD_S_MAX, Cluster
 from cluster_restore import restore_with_old_flags, seen_by_all
-from damaged import MARKED, Filled, database, flip_in, read
+from damaged import MARKED, PAGE, Filled, database, flip_in, overwrite, read
 from etcd import Ctl
-from harness import check, has, run, same, test, wait_for
+from harness import MOAT, check, has, run, same, test, wait_for
 
 
 @test("a repaired member serves no local reads until it has caught up, also after a restart", tier="ci")
@@ -42,6 +42,26 @@ def short_log(scratch):
     flip_in(database(server), MARKED)
     before = read(database(server))
     has(server.sentence(), "the WAL has lost entries", "--salvage")
+    same(read(database(server)), before)
+
+
+@test("a damaged restored database is not rebuilt from the empty WAL of an interrupted first start")
+def empty_log(scratch):
+    cluster = Filled(scratch, 1, trimmed=False)
+    [server] = cluster.members
+    cluster.ctl(server)("snapshot", "save", scratch.sub("saved"))
+    server.stop()
+    server.data = scratch.sub("restored")
+    same(run([MOAT, "etcdutl", "snapshot", "restore", scratch.sub("saved"), "--data-dir", server.data,
+              "--name", server.name, "--initial-cluster", f"{server.name}={server.peer_url}",
+              "--initial-advertise-peer-urls", server.peer_url])[0], 0)
+    cluster.comes_up(server.spawn())
+    server.stop()
+    segment = f"{server.data}/moat/wal/{1:016x}.seg"
+    overwrite(segment, PAGE, bytes(os.path.getsize(segment) - PAGE))  # keeps only the header
+    overwrite(database(server), 0, bytes(2 * PAGE))
+    before = read(database(server))
+    has(server.sentence(), "the WAL is empty", "restore a snapshot")
     same(read(database(server)), before)
 
 
