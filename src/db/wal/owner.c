@@ -46,8 +46,8 @@ enum rc wal_owner(struct env *env, const char *dir, uint64_t *cluster_id, uint64
     return RC_OK;
 }
 
-bool wal_is_at_beginning(struct env *env, const char *dir)
+bool wal_has_advanced(struct env *env, const char *dir)
 {
     struct wal_header header;
-    return read_newest_header(env, dir, &header) == RC_OK && header.first_index == 1;
+    return read_newest_header(env, dir, &header) == RC_OK && header.first_index > 1;
 }

@@ -132,8 +132,8 @@ MUST_USE enum rc wal_inspect(const struct wal_options *opt, uint64_t from,
  * if there is no WAL. */
 MUST_USE enum rc wal_owner(struct env *env, const char *dir, uint64_t *cluster_id,
                            uint64_t *member_id);
-/* Return true if the newest segment in dir begins at entry 1, as that of a new WAL does. */
-bool wal_is_at_beginning(struct env *env, const char *dir);
+/* Return true if the newest segment in dir can be read, and begins after entry 1. */
+bool wal_has_advanced(struct env *env, const char *dir);
 
 /* Wait for the batch being written, then close the WAL. Entries that are not yet durable may be
  * lost. */

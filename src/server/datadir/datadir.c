@@ -99,7 +99,7 @@ bool datadir_has_log(const struct datadir *d, struct disk *disk)
 
 bool datadir_log_continues(const struct datadir *d, struct env *env)
 {
-    return datadir_has_log(d, env->disk) && !wal_is_at_beginning(env, d->wal);
+    return wal_has_advanced(env, d->wal);
 }
 
 enum rc datadir_check(const struct datadir *d, struct disk *disk, struct err *err)

@@ -117,7 +117,7 @@ bool host_has_wal(const struct host *h)
 bool host_has_taken_over(const struct host *h)
 {
     struct env env = {.disk = sim_disk_env(h->disk)};
-    return host_has_wal(h) && !wal_is_at_beginning(&env, "/wal");
+    return wal_has_advanced(&env, "/wal");
 }
 
 static void free_engine(struct host *h)
