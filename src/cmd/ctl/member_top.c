@@ -25,6 +25,7 @@ struct row {
     const struct pb_status_response *status; /* NULL if there was no answer */
     const struct tracker_member *measured;   /* NULL if there was no answer */
     const struct catch_up *joining;          /* NULL unless the member is joining */
+    bool unlisted_name;                      /* as in struct survey_member */
 };
 
 struct cluster_view {
@@ -81,7 +82,7 @@ static void add_row(struct cluster_view *v, const struct survey_member *m, uint6
 {
     const struct survey_server *s = m->server;
     struct row *row = &v->rows[v->n++];
-    *row = (struct row){m->listed, s, .joining = m->joining};
+    *row = (struct row){m->listed, s, .joining = m->joining, .unlisted_name = m->unlisted_name};
     if (!s || !(s->reach == SURVEY_ANSWERED || (s->suspended && s->id != 0)))
         return;
     row->status = &s->status;
@@ -286,9 +287,10 @@ static void append_json(const struct cluster_view *v, struct buf *out)
     json_begin_array(&w, NULL);
     for (const struct row *row = v->rows; row < v->rows + v->n; row++) {
         const struct pb_status_response *status = row->status;
+        /* An empty name tells a script that the member has not started, as in `member list`. */
+        const struct slice name = row->unlisted_name ? SLICE_LIT("") : row->member->name;
         json_begin_object(&w, NULL);
-        JSON_PUT(&w, "id", U64(row->member->id), "name", BYTES(row->member->name), "role",
-                 STR(role(row)));
+        JSON_PUT(&w, "id", U64(row->member->id), "name", BYTES(name), "role", STR(role(row)));
         if (status && !row->server->status_denied)
             JSON_PUT(&w, "term", U64(status->raft_term));
         if (status)

@@ -181,8 +181,7 @@ static bool is_unlisted(const struct exam *e, const struct machine_server *local
         if (e->r->servers[i].status.is_learner && strstr(local->client_urls, e->r->servers[i].url))
             return false;
     for (size_t i = 0; i < e->r->members_n; i++)
-        if (e->r->members[i].listed->name.n == 0 ||
-            slice_is(e->r->members[i].listed->name, local->name))
+        if (survey_may_be_named(&e->r->members[i], local->name))
             return false;
     return e->r->reference && e->r->reference->is_leader;
 }

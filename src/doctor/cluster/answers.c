@@ -390,7 +390,8 @@ static void find_joining(struct arena *arena, const struct survey_result *r,
     AUTO(buf_fini) struct buf text = {0};
     struct pb_member *named = arena_zalloc(arena, sizeof(*named));
     *named = *m->listed;
-    named->name = named->name.n > 0 ? named->name : best->name;
+    m->unlisted_name = named->name.n == 0;
+    named->name = m->unlisted_name ? best->name : named->name;
     catch_up_describe(best, &text);
     m->listed = named;
     m->joining = best;

@@ -56,7 +56,7 @@ const struct machine_server *exam_local_server(const struct exam *e, const struc
                          !url_is_loopback(slice_str(m->server->url)) &&
                          !url_is_own(m->server->url) &&
                          !list_has(slice_str(s->client_urls), slice_str(m->server->url));
-        if ((m->listed->name.n == 0 || slice_is(m->listed->name, s->name)) && !elsewhere &&
+        if (survey_may_be_named(m, s->name) && !elsewhere &&
             list_has(slice_str(s->peer_urls), m->listed->peer_urls[0]))
             return s;
     }

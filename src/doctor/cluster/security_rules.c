@@ -239,8 +239,8 @@ static bool is_issuer_of_no_member(const struct survey_result *r, const char *na
                                    struct slice pem)
 {
     AUTO(pem_file_fini) struct pem_file file = {.path = "", .role = ROLE_CERT};
-    for (size_t i = 0; i < r->members_n; i++) /* a member has no name until it has started */
-        if (r->members[i].listed->name.n == 0 || slice_is(r->members[i].listed->name, name))
+    for (size_t i = 0; i < r->members_n; i++)
+        if (survey_may_be_named(&r->members[i], name))
             return false;
     if (!exam_has_user(r, name))
         pem_file_parse(&file, pem);

@@ -128,6 +128,8 @@ struct survey_member {
     /* The progress of a member that is joining, or NULL. Members of earlier releases report none.
      * Unless the member has answered, `cause` describes the progress. */
     const struct catch_up *joining;
+    /* The member list has no name yet, so listed->name is from `joining`, only for display. */
+    bool unlisted_name;
     /* Thorough: handshakes with its first peer URL if it runs etcd or some member is cut off;
      * otherwise NULL. */
     const struct doctor_link *peer_link;
@@ -137,6 +139,12 @@ struct survey_member {
 static inline bool survey_is_catching_up(const struct survey_member *m)
 {
     return m->joining && m->joining->stalled_s == 0;
+}
+
+/* Return true if the member has this name, or may get it: a member has no name until it starts. */
+static inline bool survey_may_be_named(const struct survey_member *m, const char *name)
+{
+    return m->listed->name.n == 0 || m->unlisted_name || slice_is(m->listed->name, name);
 }
 
 struct survey_result {

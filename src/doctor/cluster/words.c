@@ -156,7 +156,7 @@ const char *say_replace(const struct exam *e, const struct survey_member *m)
 {
     if (exam_has_members_file(e))
         return say(e, "restart %s with an empty data directory", say_place(e, m));
-    if (e->context->invites && m->listed->name.n > 0)
+    if (e->context->invites && m->listed->name.n > 0 && !m->unlisted_name)
         return say(e, "moat invite --member%s --replace %s",
                    exam_stays_learner(e, m) ? " --standby" : "", say_quoted(e, m->listed->name));
     return say(e, "%s member remove %" PRIx64, say_ctl(e), m->listed->id);

@@ -37,7 +37,8 @@ def receiving(scratch):
     wait_for(lambda: re.search(f"{member.name} is {RECEIVING}", top(cluster)), WAIT_S, "the progress")
     shown = top(cluster)
     check(re.search(f"{member.name} +joining ", shown) and not re.search(FAULTS, shown), shown)
-    same(sorted(row["role"] for row in json.loads(top(cluster, "-w", "json"))), ["leader", "no answer"])
+    same({row["role"]: row["name"] for row in json.loads(top(cluster, "-w", "json"))},
+         {"leader": cluster.first.name, "no answer": ""})
     brief = run([MOAT, "status", "--endpoints", cluster.first.url, "--command-timeout", "30s"])[1].decode()
     check(re.search(f"{member.name} is {RECEIVING}", brief) and not re.search(FAULTS, brief), brief)
     for endpoints in ([cluster.first], [cluster.first, member]):
