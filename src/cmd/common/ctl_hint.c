@@ -27,15 +27,26 @@ static bool begins_own_command(const struct program *moat, const char *word)
     return false;
 }
 
+/* "--" begins another program's command line, and "-u" is the v2 form of --user. */
+static bool may_lead_to_secret(const char *word)
+{
+    if (strchr(word, '@') || strcmp(word, "--") == 0 || strncmp(word, "-u", 2) == 0)
+        return true;
+    return *word == '-' &&
+           (strstr(word, "user") || strstr(word, "password") || strstr(word, "token"));
+}
+
 /* Standard error is often logged, so the hint must not repeat a password, a token or a value. */
 static bool may_have_secret(const struct command *c, int argc, char *const *argv)
 {
+    static const char *const prefixes[] = {"elect", "lock", "put", "user "};
     for (int i = 0; i < argc; i++)
-        if (strchr(argv[i], '@') ||
-            (*argv[i] == '-' &&
-             (strstr(argv[i], "user") || strstr(argv[i], "password") || strstr(argv[i], "token"))))
+        if (may_lead_to_secret(argv[i]))
             return true;
-    return strcmp(c->path, "put") == 0 || slice_has_prefix(slice_str(c->path), SLICE_LIT("user "));
+    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
+        if (slice_has_prefix(slice_str(c->path), slice_str(prefixes[i])))
+            return true;
+    return false;
 }
 
 static void append_words(int argc, char *const *argv, struct buf *out)

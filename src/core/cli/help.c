@@ -168,14 +168,17 @@ static size_t suggestion_distance(const struct command *c, const struct command 
      * instead of `pki revoke`. */
     if (!command_is_below(c, parent)) {
         bool within = !parent || (strncmp(c->path, parent->path, n) == 0 && c->path[n] == ' ');
-        return within && strcmp(name, word) == 0 ? 0 : SIZE_MAX;
+        return within && strcmp(name, word) == 0 ? 1 : SIZE_MAX;
     }
     if (!*word || strlen(name) > WORD_MAX)
         return SIZE_MAX;
     size_t edits = edit_distance(slice_str(word), name, EDIT_IGNORE_CASE);
     if (edits == 2 && edit_distance(slice_str(word), name, EDIT_ALLOW_SWAPS) == 1)
         return 1;
-    return edits > 1 && strncasecmp(name, word, strlen(word)) == 0 ? 1 : edits;
+    /* Either may abbreviate the other: `vers` for `version`, or `del` for `delete`. */
+    bool abbreviates =
+        strncasecmp(name, word, strlen(word)) == 0 || strncasecmp(name, word, strlen(name)) == 0;
+    return edits > 1 && abbreviates ? 1 : edits;
 }
 
 void help_nearest(const struct program *p, const struct command *parent, const char *word,
