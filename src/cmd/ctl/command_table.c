@@ -209,7 +209,7 @@ static const struct flag top_flags[] = {
 };
 
 static const struct flag web_flags[] = {
-    {"access", FLAG_STRING, NULL, "access file whose SSH keys the graph also shows"},
+    {"access", FLAG_STRING, NULL, "add the SSH keys in this access file to the access graph"},
     {"backup", FLAG_STRING, NULL, "also read the backup that this backup.yaml describes"},
     {"out", FLAG_STRING, NULL, "write the page to this file and exit (- for standard output)"},
     {"port", FLAG_INT, NULL, "port on 127.0.0.1 for the page (default: any free port)"},

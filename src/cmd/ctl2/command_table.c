@@ -12,7 +12,8 @@ static const struct flag global_flags[] = {
     {"discovery-srv-name", FLAG_STRING, NULL,
      "suffix of the service name to look up in DNS SRV records"},
     {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "require server certificates valid for the SRV domain (false applies only with --ca-file)"},
+     "require each server's certificate to be valid for the --discovery-srv domain; to turn this "
+     "check off, you must also give --ca-file"},
     {"insecure-discovery", FLAG_BOOL, NULL,
      "accept SRV records that point to endpoints without TLS"},
     {"peers", FLAG_STRING, NULL, "deprecated alias of --endpoints", 'C'},

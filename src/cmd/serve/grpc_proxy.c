@@ -42,7 +42,8 @@ const struct flag grpc_proxy_flags[GRPC_PROXY_FLAG_COUNT] = {
     {"discovery-srv-name", FLAG_STRING, NULL,
      "suffix of the service name to look up in DNS SRV records"},
     {"discovery-srv-require-domain", FLAG_BOOL, "true",
-     "require server certificates valid for the SRV domain (false applies only with --cacert)"},
+     "require each server's certificate to be valid for the --discovery-srv domain; to turn this "
+     "check off, you must also give --cacert"},
     {"enable-pprof", FLAG_BOOL, NULL, "ignored; accepted for compatibility with etcd"},
     {"endpoints", FLAG_STRINGS, "127.0.0.1:2379",
      "comma-separated addresses of the cluster's members"},

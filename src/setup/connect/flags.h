@@ -22,15 +22,15 @@
     {"discovery-srv-name", FLAG_STRING, NULL,                                                      \
      "suffix of the service name to look up in DNS SRV records"},                                  \
     {"discovery-srv-require-domain", FLAG_BOOL, "true",                                            \
-     DETAIL("require server certificates valid for the SRV domain "                                \
-            "(false applies only with --cacert)")},                                                \
+     DETAIL("require each server's certificate to be valid for the --discovery-srv domain; "       \
+            "to turn this check off, you must also give --cacert")},                               \
     {"endpoints", FLAG_STRINGS, DETAIL("127.0.0.1:2379"), "comma-separated server addresses"},     \
     {"insecure-discovery", FLAG_BOOL, "true",                                                      \
      DETAIL("accept SRV records that point to endpoints without TLS")},                            \
     {"insecure-skip-tls-verify", FLAG_BOOL, NULL, "do not verify server certificates"},            \
     {"insecure-transport", FLAG_BOOL, "true", DETAIL("connect without TLS")},                      \
     {"keepalive-time", FLAG_DURATION, "2s",                                                        \
-     DETAIL("idle time before a keepalive ping is sent (at least 10s is used)")},                  \
+     DETAIL("idle time before a keepalive ping is sent; a value below 10s is raised to 10s")},     \
     {"keepalive-timeout", FLAG_DURATION, "6s",                                                     \
      DETAIL("timeout for the reply to a keepalive ping")},                                         \
     {"password", FLAG_STRING, NULL, "password for --user"},                                        \

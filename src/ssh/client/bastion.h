@@ -92,9 +92,11 @@ struct bastion_options {   /* The strings need to be valid only during bastion_o
     {"ssh-hostkey", FLAG_STRING, NULL, "public key of the SSH host (default: use known_hosts)"},   \
     {"ssh-id", FLAG_STRING, NULL, "private key file (default: the SSH agent and ~/.ssh)"},         \
     {"ssh-try-loopback-names", FLAG_BOOL, "true",                                                  \
-     "if SSH rejects a loopback name, try localhost, 127.0.0.1, ::1"},                             \
+     "if the SSH server refuses to forward to one loopback name (localhost, 127.0.0.1 or ::1), "   \
+     "try the other two"},                                                                         \
     {"ssh-url", FLAG_STRING, NULL,                                                                 \
-     "connect through SSH host [user@]host[:port][?hostkey=KEY]; %h: each endpoint's host"}
+     "SSH server to connect through, as [user@]host[:port][?hostkey=KEY]; with user@%h, log in "   \
+     "at each endpoint's own host"}
 #define BASTION_FLAGS                                                                              \
     {"ssh-command", FLAG_STRING, NULL, "use this program (such as ssh), not the built-in client"}, \
     SSH_URL_FLAGS
