@@ -42,6 +42,11 @@ class Block(NamedTuple):
             rest = rest[found.end():]
 
 
+def _patient(text):
+    """`moat status` gives up after 3 s, which a busy test machine can need for the SSH logins."""
+    return re.sub(r"(?m)^moat status(?= *(#|$))", "moat status --command-timeout 30s", text)
+
+
 def blocks(page, *headings, language="sh"):
     """The blocks of a page (a path in the checkout) under these headings, or all of its blocks."""
     found, heading = [], ""
@@ -49,7 +54,7 @@ def blocks(page, *headings, language="sh"):
         if match[1] is not None:
             heading = match[1]
         elif match[3] == language:
-            found.append(Block(heading, textwrap.dedent(match[4])))
+            found.append(Block(heading, _patient(textwrap.dedent(match[4]))))
     for wanted in headings:
         check(any(block.heading == wanted for block in found), page, "has no block under", repr(wanted))
     check(found, page, "has no block of", language)
