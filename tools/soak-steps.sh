@@ -19,6 +19,7 @@ everything()
 {
     build all src/cmd/moat-static
     tools/peers
+    tools/clients --debian # for promtool
     tools/previous-release
 }
 
