@@ -75,7 +75,9 @@ def stumble(cluster, line, directory, steps):
         finished = plan.exists() and json.loads(plan.read_text("utf-8")).get("finished")
         if finished and finished not in seen:
             seen.append(finished)
-            saves = [2, 3, 2, 4, 2, 3, 5]
+            # A step may have an extra save in its first attempt only. Trying 3 right after that attempt
+            # would record two steps at once.
+            saves = [2, 2, 3, 2, 4, 2, 3, 5]
 
 
 @both_routes("init, move, join, leave and restore continue after a kill at each of their steps", tier="ci")
