@@ -83,7 +83,7 @@ proofs: setup ## prove with CBMC that the parsers are memory-safe; requires root
 	@tests/proofs/run $(ONLY)
 
 soak: packages := check
-soak: setup ## run or continue the long tests, five hours or more; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
+soak: setup ## run or continue the long tests, about ten hours on two cores; ONLY=sim selects parts; ARGS=--list, --table or --again; MOAT_SOAK_FACTOR=2 doubles the seeds
 	@exec tools/soak $(ARGS) $(ONLY)
 
 .PHONY: site

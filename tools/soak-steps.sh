@@ -127,16 +127,13 @@ half_of_planted()
     PLANTED_DIR=$PWD/build/planted-$1 tests/planted/run $(share "$1" 2 $(basename -s .patch tests/planted/*.patch))
 }
 
-# integration K N - run that share of the folders of tests/integration. Its runner explains the variables.
+# integration K N - run that share of the files of tests/integration. Its runner explains the variables.
 integration()
 {
-    local folders
-    folders=$(printf '%s\n' tests/integration/*/test_*.py | cut -d / -f 3 | sort -u | sed 's@$@/@')
     export MOAT_ACCESS_FILES=$((20 * factor)) MOAT_AUTH_STEPS=$((10000 * factor)) MOAT_CERTS=$((50 * factor))
     export MOAT_BACKUP_KILLS=$((10 * factor)) MOAT_RESTORES=$((50 * factor)) MOAT_KILLS=$((100 * factor))
     export MOAT_CLUSTER_SEEDS=$((3 * factor)) MOAT_CLUSTER_S=60 MOAT_DAMAGE_TRIALS=$((60 * factor))
-    # shellcheck disable=SC2046,SC2086 # one word a folder
-    strictly tests/integration/run $(share "$1" "$2" $folders)
+    strictly tests/integration/run --share "$1/$2"
 }
 
 # kubernetes K N - run that share of the files of tests/kubernetes.

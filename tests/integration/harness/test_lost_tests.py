@@ -116,6 +116,19 @@ def samples(scratch):
     has(tree.passes("tests/integration/run", MOAT_SAMPLE="", **variables), "13 passed, 0 failed, 0 skipped")
 
 
+@test("the shares together run each file once, and a share that does not exist is refused")
+def shares(scratch):
+    tree = Tree(scratch, "tests/integration/run")
+    tree.add_harness()
+    folders = {"a": "good", "b": "good", "c": "manual", "d": "setup", "e": "wire"}
+    for name, folder in folders.items():
+        tree.write(f"tests/integration/{folder}/test_{name}.py", SAMPLE)
+    output = "".join(tree.passes("tests/integration/run", "--share", share) for share in ("1/2", "2/2"))
+    same(sorted(re.findall(r"^ok +(\w+):", output, re.M)), sorted(folders), output)
+    for share in ("0/2", "3/2", "1/6", "2"):
+        has(tree.fails("tests/integration/run", "--share", share), "for example: --share 2/5")
+
+
 @test("tests/run fails for a test or suite that was selected and not reported, and for an unused word",
       tier="ci")
 def whole_run(scratch):
