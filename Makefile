@@ -13,7 +13,7 @@ packages := run
 last_release := 5865cc1e
 # CI lints the files that have changed since this commit, and runs their tests without a sample.
 # docs/internals/hacking.md says when to update it.
-last_checked := 1b076adcc
+last_checked := 66211f835
 needs := build/test-needs.txt
 TIER := test
 $(if $(filter test ci soak,$(TIER)),,$(error Unknown TIER "$(TIER)"; use test, ci or soak))
