@@ -146,6 +146,7 @@ static struct leader_choice choose(struct member *m, bool leaving)
             view.missing[view.missing_n++] = m->monitor.links[i]->own.peer;
     member_condition(m, m->id.member, &own);
     own.disk = disk_as_leader(m, own.disk, view.wal_hung_us > 0);
+    view.late_us = own.late_us;
     /* Count the mean scheduling delay twice, because a write needs the leader's CPU twice: to be
      * replicated and to be committed. */
     own.late_us = (uint32_t)min_u64(2ull * samples_mean(&m->monitor.lateness), own.late_us);

@@ -158,6 +158,17 @@ static void rank_links(const struct placement_view *view, struct rank *r)
         r->by[LEARNERS] += own->links[i].state == LINK_UP;
 }
 
+/* Score the voter's priority, which is ignored if the voter is slow and the leader is fast. A
+ * preferred voter does not count as slow if it stalls at most twice as long as the leader, or else
+ * no priority would apply on a busy host that stalls all members. */
+static int32_t priority_of(const struct placement_view *view, const struct condition *c)
+{
+    const struct condition *leader = view->voters[0].condition;
+    bool excused = c->priority > leader->priority && c->disk != DISK_SLOW &&
+                   c->late_us <= 2 * (uint64_t)view->late_us;
+    return is_slow(c) && !is_slow(leader) && !excused ? INT32_MIN : c->priority;
+}
+
 static struct rank rank_of(const struct placement_view *view, const struct placement_voter *v)
 {
     const struct condition *c = v->condition;
@@ -175,9 +186,8 @@ static struct rank rank_of(const struct placement_view *view, const struct place
     rank_links(view, &r);
     if (view->pinned && !view->leaving)
         r.latency_us = 0;
-    else /* if the leader is fast, ignore the priority of a slow voter */
-        r.by[PRIORITY] =
-            is_slow(c) && !is_slow(view->voters[0].condition) ? INT32_MIN : c->priority;
+    else
+        r.by[PRIORITY] = priority_of(view, c);
     return r;
 }
 

@@ -48,6 +48,7 @@ struct placement_voter {
 struct placement_view {
     struct placement_voter voters[MEMBERS_MAX + 1];
     size_t n;
+    uint32_t late_us; /* the leader's worst recent scheduling delay, as the others report theirs */
     uint64_t wal_hung_us; /* for how long the leader's WAL has hung, or 0 */
     bool wal_may_be_slow; /* the write has not yet hung for longer than a slow disk may take */
     bool leaving;         /* the leader is leaving, so a successor must be chosen */

@@ -235,6 +235,38 @@ static void the_member_with_the_highest_priority_leads_after_ten_seconds(void **
     scenario_run(5, prefer_follower);
 }
 
+/* The members in the bit set stall for 150 ms in each second, like a throttled virtual machine. */
+static void prefer_follower_with_stalls(struct scenario *s, unsigned members)
+{
+    restart_with_priority(s, s->followers[1], 1);
+    for (uint64_t ms = 0; ms < MINUTE_MS; ms += 1000) {
+        EACH_SITE (site, s)
+            if (members >> site->at & 1)
+                site->still_until_ns = s->c->now_ns + MS(150);
+        scenario_pass(s, 1000);
+    }
+}
+
+static void prefer_follower_while_all_stall(struct scenario *s)
+{
+    prefer_follower_with_stalls(s, s->c->existing);
+    assert_ptr_equal(scenario_leader(s), s->followers[1]);
+    assert_int_equal(scenario_new_terms(s), 1);
+}
+
+static void prefer_follower_that_stalls(struct scenario *s)
+{
+    prefer_follower_with_stalls(s, 1u << s->followers[1]->at);
+    assert_int_equal(scenario_new_terms(s), 0);
+}
+
+static void stalls_override_a_priority_only_if_the_leader_has_none(void **state)
+{
+    (void)state;
+    scenario_run(3, prefer_follower_that_stalls);
+    scenario_run(3, prefer_follower_while_all_stall);
+}
+
 static void lose_first_transfer(struct scenario *s)
 {
     struct site *preferred = s->followers[1];
@@ -460,6 +492,7 @@ int main(void)
         cmocka_unit_test(the_centre_of_a_star_regains_the_lead_after_each_restart),
         cmocka_unit_test(busy_processors_of_all_members_cause_no_move),
         cmocka_unit_test(the_member_with_the_highest_priority_leads_after_ten_seconds),
+        cmocka_unit_test(stalls_override_a_priority_only_if_the_leader_has_none),
         cmocka_unit_test(a_failed_transfer_does_not_restart_the_wait),
         cmocka_unit_test(a_member_with_a_low_priority_leads_only_while_it_must),
         cmocka_unit_test(the_leader_that_an_operator_chose_stays_until_a_link_is_cut),

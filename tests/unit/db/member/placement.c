@@ -232,6 +232,21 @@ static void priority_needs_a_fit_voter_and_no_choice_of_the_operator(void **stat
     assert_true(stays(&c));
 }
 
+static void a_preferred_voter_may_stall_twice_as_long_as_the_leader(void **state)
+{
+    (void)state;
+    struct cluster c;
+    begin(&c);
+    c.of[C].priority = 1;
+    c.of[C].late_us = 2 * PLACEMENT_LATE_US;
+    c.view.late_us = PLACEMENT_LATE_US - 1;
+    assert_true(stays(&c));
+    c.view.late_us++;
+    assert_true(moves(&c, MOVE_PRIORITY, C));
+    set_slow(&c, C);
+    assert_true(stays(&c));
+}
+
 static void a_full_leader_moves_only_to_a_disk_with_room(void **state)
 {
     (void)state;
@@ -346,6 +361,7 @@ int main(void)
         cmocka_unit_test(a_leaving_centre_chooses_no_leaf_unless_links_may_still_come_up),
         cmocka_unit_test(learners_count_after_voters),
         cmocka_unit_test(priority_needs_a_fit_voter_and_no_choice_of_the_operator),
+        cmocka_unit_test(a_preferred_voter_may_stall_twice_as_long_as_the_leader),
         cmocka_unit_test(a_full_leader_moves_only_to_a_disk_with_room),
         cmocka_unit_test(a_slow_leader_stays_if_every_quorum_is_slow),
         cmocka_unit_test(a_hung_wal_needs_a_quorum_of_others_and_a_faster_disk),
