@@ -159,13 +159,13 @@ static void rank_links(const struct placement_view *view, struct rank *r)
 }
 
 /* Score the voter's priority, which is ignored if the voter is slow and the leader is fast. A
- * preferred voter does not count as slow if it stalls at most twice as long as the leader, or else
- * no priority would apply on a busy host that stalls all members. */
+ * preferred voter is excused if the leader stalls too, and at least half as long. Otherwise no
+ * priority would apply on a busy host that stalls all members. */
 static int32_t priority_of(const struct placement_view *view, const struct condition *c)
 {
     const struct condition *leader = view->voters[0].condition;
-    bool excused = c->priority > leader->priority && c->disk != DISK_SLOW &&
-                   c->late_us <= 2 * (uint64_t)view->late_us;
+    bool stalls_alike = view->late_us >= PLACEMENT_LATE_US && view->late_us >= c->late_us / 2;
+    bool excused = stalls_alike && c->priority > leader->priority && c->disk != DISK_SLOW;
     return is_slow(c) && !is_slow(leader) && !excused ? INT32_MIN : c->priority;
 }
 

@@ -238,10 +238,13 @@ static void a_preferred_voter_may_stall_twice_as_long_as_the_leader(void **state
     struct cluster c;
     begin(&c);
     c.of[C].priority = 1;
-    c.of[C].late_us = 2 * PLACEMENT_LATE_US;
+    c.of[C].late_us = PLACEMENT_LATE_US;
     c.view.late_us = PLACEMENT_LATE_US - 1;
     assert_true(stays(&c));
     c.view.late_us++;
+    c.of[C].late_us = 3 * PLACEMENT_LATE_US;
+    assert_true(stays(&c));
+    c.of[C].late_us = 2 * PLACEMENT_LATE_US;
     assert_true(moves(&c, MOVE_PRIORITY, C));
     set_slow(&c, C);
     assert_true(stays(&c));
@@ -306,6 +309,7 @@ static void a_leaving_leader_takes_the_best_voter_that_is_connected(void **state
 static bool settles(struct cluster *c)
 {
     for (size_t move = 0; move < VOTERS; move++) {
+        c->view.late_us = c->view.voters[0].condition->late_us;
         const struct leader_choice choice = placement_choose_leader(&c->view);
         if (choice.reason == MOVE_NONE)
             return true;
