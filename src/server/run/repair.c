@@ -237,15 +237,18 @@ enum rc repair_prepare(struct repair *r, const struct member *m, enum repair_sou
             r, "the WAL has lost entries (in a cluster, replace this member)", err);
     enum repair_source source = member_repair_source(m);
     if (source == REPAIR_IMPOSSIBLE)
-        return fail_without_source(
-            r, "the WAL does not have all entries, and there is no other member", err);
+        return fail_without_source(r,
+                                   "the WAL does not have all entries, and no other member is "
+                                   "known (in a cluster, replace this member)",
+                                   err);
     /* A restored database has data before its WAL has any entry, so a rebuild would drop it. */
     if (source == REPAIR_FROM_WAL && consensus_last_index(member_consensus(m)) == 0 &&
         data_bytes(d->db) > 0)
-        return fail_without_source(r,
-                                   "the WAL is empty (in a cluster, repeat an unfinished restore, "
-                                   "or move a new member's data away)",
-                                   err);
+        return fail_without_source(
+            r,
+            "the WAL is empty (in a cluster: if this member was just restored, restore it again; "
+            "if it was just added, move its data away)",
+            err);
     enum rc rc = source == REPAIR_FROM_WAL ? check_room(d, err) : RC_OK;
     if (rc == RC_OK)
         rc = set_aside(r, err);
