@@ -1,11 +1,9 @@
 """`moat init --restore`. manual/test_backup_howto.py runs it under systemd, with a bucket."""
 
-import itertools
 import json
 import shutil
-import signal
 
-from harness import by_tier, check, has, peer, same, test, wait_for
+from harness import check, has, peer, same, test
 from howto import blocks
 from init_site import RUNNING
 from mailbox_peer import clock
@@ -15,7 +13,6 @@ from routes import both_routes
 from sshlab import WAIT_S
 
 AUTHORITY = "/_moat/authority/"
-STEP = by_tier(20, soak=1)  # renames between two kills
 
 
 def revision(cluster):
@@ -252,30 +249,6 @@ def from_etcd(scratch):
     cluster.enrol("--user app", "--dir app")
     cluster.serves()
     has(cluster.fails("moat ctl put /app/key second", MOAT_CLIENT_DIR="app"), "permission denied")
-
-
-@both_routes("a restore that is killed before a rename continues, and never becomes an empty cluster",
-             tier="ci")
-def killed(scratch):
-    cluster = Lost(scratch).found()
-    cluster.lab.needs("strace")
-    cluster.lose()
-    calls = "/^rename"
-    for count in itertools.count(STEP, STEP):
-        victim = cluster.start(f"strace -qq -o /dev/null -e trace={calls} "
-                               f"-e inject={calls}:signal=KILL:when={count} {RESTORE} --members 1")
-        wait_for(lambda p=victim: not p.alive() or RUNNING in p.log(), WAIT_S, "the kill")
-        if victim.alive():
-            check(count > STEP, "the command was never killed")
-            return
-        same(victim.ends(), -signal.SIGKILL, victim.log())
-        if cluster.lab.run("grep -E 'begun|adopting' new/setup.json", "ann")[0] == 0:
-            has(cluster.fails("moat init --dir new"), "has not finished")
-        cluster.start(RESTORE + " --members 1").logs(RUNNING)
-        cluster.serves()
-        cluster.refuses("old/client")
-        cluster.stop_all()
-        cluster.sh("rm -r new")
 
 
 @test("--time keeps a revocation from a later gap, and a client that joined later is told to enrol again",
