@@ -118,7 +118,7 @@ def loop(scratch):
     idle = descriptors()
     same(one.talk(), b"")
     wait_for(lambda: descriptors() == idle, 30, "all connections to end")
-    has(one.log() + two.log(), "points back to this gateway")
+    wait_for(lambda: "points back to this gateway" in one.log() + two.log(), 30, "the warning")
     check("descriptor" not in one.log() + two.log(), one.log(), two.log())
     one, two = pair("--retry-delay=50ms")
     wait_for(lambda: one.talk() == b"" and (one.log() + two.log()).count("points back") > 4, 30,

@@ -3,11 +3,11 @@
 The limit counts CPU time, which other processes do not use up. These files take less than a tenth
 of it, and many times the limit if the work grows with the square of their size."""
 
-from harness import has, same, test
+from harness import SANITIZED, has, same, test
 from sshlab import Lab
 
 BLOCKS = 30000
-LIMITED = "prlimit --cpu=10 moat"
+LIMITED = f"prlimit --cpu={200 if SANITIZED else 10} moat"  # sanitizers need over ten times as long
 
 
 def blocks(*lines):
