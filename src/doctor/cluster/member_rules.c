@@ -427,13 +427,16 @@ static bool is_behind_broken_link(const struct exam *e, const struct survey_memb
     return works && broken;
 }
 
-/* A member is left out if it is joining, or if its problem has been reported already. */
+/* A member is left out if it is joining, if it only waits for a quorum, or if its problem has been
+ * reported already. */
 static bool is_exempt(const struct exam *e, const struct survey_member *m)
 {
     const struct machine_server *local = exam_local_server(e, m);
     bool unmarked = m->listed->is_learner && !e->r->learner_marks && m->listed->client_urls_n == 0;
     if (m->joining)
         return survey_is_catching_up(m) && !is_awaited_by_quorum(e, m);
+    if (m->answered && !e->has_quorum)
+        return true;
     return exam_refuses_client(e, m) || unmarked || is_behind_broken_link(e, m) ||
            exam_is_hidden(e, m) || (exam_lacks_relay(e, m) && !exam_expects_relay(e)) ||
            (m->listed->is_learner && exam_has_members_file(e)) ||

@@ -261,6 +261,17 @@ static void examine_without_quorum(const struct exam *e)
                          say_cluster(e), e->report);
 }
 
+/* A new leader serves no read until a quorum has stored its first entry. If that quorum needs a
+ * voter that is still joining, the rules about members name the cause. */
+static bool awaits_joining_voter(const struct survey_result *r)
+{
+    size_t joining = 0;
+    for (const struct survey_member *m = r->members; m < r->members + r->members_n; m++)
+        joining += m->joining && !m->answered && !m->listed->is_learner;
+    return r->has_leader && r->voters_answering <= r->voters / 2 &&
+           r->voters_answering + joining > r->voters / 2;
+}
+
 void examine_availability(struct exam *e)
 {
     e->split |= !rule_apply(history_rules, ARRAY_LEN(history_rules), e->about,
@@ -268,7 +279,7 @@ void examine_availability(struct exam *e)
     size_t before = e->report->n;
     if (e->split)
         return;
-    if (!e->has_quorum)
+    if (!e->has_quorum && !awaits_joining_voter(e->r))
         examine_without_quorum(e);
     else if (e->r->members_n > 0 && e->r->members[0].listed->id != 0) /* not merely assumed */
         examine_members(e);

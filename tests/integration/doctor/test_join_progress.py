@@ -51,16 +51,28 @@ def receiving(scratch):
         check(not re.search(FAULTS, said), said)
 
 
-@test("a joining voter that the quorum needs is reported, because writes fail")
-def awaited(scratch):
+def awaited(scratch, after_election):
     cluster = Grown(scratch, "--snapshot-send-rate=40000", "--strict-reconfig-check=false",
                     "--election-timeout=1000")
     member = cluster.make()
     cluster.ctl(cluster.first)("member", "add", member.name, "--peer-urls", member.peer_url)
     cluster.introduce(member, cluster.members, "existing")
+    if after_election:
+        cluster.first.logs("cluster.leader_lost")
     member.spawn()
     wait_for(lambda: re.search(f"writes fail, .* still {RECEIVING}", doctor(cluster.first)), WAIT_S,
              "the finding")
+    has(doctor(cluster.first), "Found 1 error ")
+
+
+@test("a joining voter that the quorum needs is reported, because writes fail")
+def awaited_by_leader(scratch):
+    awaited(scratch, after_election=False)
+
+
+@test("a joining voter that the quorum needs is also reported after an election, when reads fail too")
+def awaited_by_new_leader(scratch):
+    awaited(scratch, after_election=True)
 
 
 @test("a joining member reports its own progress if the leader runs the last release")
