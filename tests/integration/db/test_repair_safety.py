@@ -61,7 +61,7 @@ def empty_log(scratch):
     overwrite(segment, PAGE, bytes(os.path.getsize(segment) - PAGE))  # keeps only the header
     overwrite(database(server), 0, bytes(2 * PAGE))
     before = read(database(server))
-    has(server.sentence(), "the WAL is empty", "restore it again", "has the commands")
+    has(server.sentence(), "the WAL is empty", "restore it again", "restore a snapshot", "has the commands")
     same(read(database(server)), before)
 
 
